@@ -68,7 +68,7 @@ async def open_storage(
 async def open_verified(url: str, purpose: Purpose, database: Database) -> Blobs:
     """Return the storage at *url* for a command; raise WrongStorageError on a mismatch."""
     identity = storage_identity(url, purpose, database)
-    if problem := await identity.find_problem(may_claim=False):
+    if problem := await identity.find_wrong_storage(may_claim=False):
         raise WrongStorageError(str(problem))
     return identity.blobs
 
@@ -77,7 +77,7 @@ async def accept_storage(url: str, purpose: Purpose, settings: StoreSettings) ->
     """Make the storage at *url* the right one; return whether it was wrong before."""
     async with open_database(settings.mongo_url) as database:
         identity = storage_identity(url, purpose, database)
-        if await identity.find_problem(may_claim=False) is None:
+        if await identity.find_wrong_storage(may_claim=False) is None:
             return False
         await identity.accept()
         return True

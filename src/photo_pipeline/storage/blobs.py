@@ -16,7 +16,7 @@ from photo_pipeline.errors import MissingBlobError
 ORIGINALS: Final = "originals"
 RENDITIONS: Final = "renditions"
 IDENTITIES: Final = "storage-ids"
-"""The folder of the marker files that tie a storage to its databases (see ``identity``)."""
+"""The folder of the id files that tie a storage to its databases (see ``identity``)."""
 TAKEDOWNS: Final = "takedowns"
 """The folder of the recovery records in ``takedown_files.py``, which outlive their photos."""
 UPLOAD_PARTS: Final = "tmp/tus-"  # parts of resumable uploads; temporary, so backups omit them

@@ -11,7 +11,7 @@ from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.backends import open_blobs
-from photo_pipeline.storage.identity import comparison, notes
+from photo_pipeline.storage.identity import comparison, id_files
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
@@ -83,8 +83,8 @@ async def test_a_storage_of_an_earlier_release_learns_the_name_of_its_database(
     url = settings.store.storage_url
     blobs = open_blobs(url)
     (name,) = await blobs.names("storage-ids")
-    await blobs.write(f"storage-ids/{name}", notes._TEXT)
+    await blobs.write(f"storage-ids/{name}", id_files._TEXT)
     monkeypatch.setattr(comparison, "RENEW", timedelta(0))
     await storage_identity(url, PHOTOS, database).refresh()
-    (known,) = await notes.other_databases(blobs, None)
+    (known,) = await id_files.other_databases(blobs, None)
     assert known.startswith(f"{database.name}, recorded by")

@@ -54,7 +54,7 @@ class Site:
 
     async def send_heartbeat(self) -> None:
         identity = storage_identity(self.volume.as_uri(), PHOTOS, self.database)
-        await identity.heartbeat.send_if_due(marker_was_seen=True)
+        await identity.heartbeat.send_if_due(id_file_was_seen=True)
 
     async def back_up(self) -> BackupSnapshot:
         """Record a successful backup, and return its snapshot."""

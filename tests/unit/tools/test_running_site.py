@@ -16,7 +16,7 @@ from photo_pipeline.errors import BackupError, BlobUnavailableError, RecoveryNee
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings import read_settings
-from photo_pipeline.storage.identity import comparison, heartbeat, notes
+from photo_pipeline.storage.identity import comparison, heartbeat, id_files
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.identity.takedown_count import TakedownCount
@@ -54,7 +54,7 @@ class Site:
         await TakedownCount(FileBlobs(self.folder), self.database).increment()
 
     async def send_heartbeat(self) -> None:
-        await self.role().heartbeat.send_if_due(marker_was_seen=True)
+        await self.role().heartbeat.send_if_due(id_file_was_seen=True)
 
     async def age(self, record: str, field: str) -> None:
         earlier = {field: utc_now() - timedelta(minutes=5)}
@@ -220,16 +220,16 @@ async def test_many_roles_send_one_heartbeat_in_a_minute(live: Site, monkeypatch
 
 async def test_role_that_cannot_write_leaves_the_heartbeat_to_the_others(live: Site) -> None:
     await live.age("storage heartbeat", "at")
-    before = await notes.read_notes(FileBlobs(live.folder))
+    before = await id_files.read_id_files(FileBlobs(live.folder))
     read_only = live.role().heartbeat
     read_only.blobs = Mock(rewrite=AsyncMock(side_effect=BlobUnavailableError("read-only")))
     with pytest.raises(BlobUnavailableError):
-        await read_only.send_if_due(marker_was_seen=True)
-    await read_only.send_if_due(marker_was_seen=True)
+        await read_only.send_if_due(id_file_was_seen=True)
+    await read_only.send_if_due(id_file_was_seen=True)
 
     await live.send_heartbeat()
 
-    assert await notes.read_notes(FileBlobs(live.folder)) != before
+    assert await id_files.read_id_files(FileBlobs(live.folder)) != before
 
 
 async def test_heartbeat_creates_no_marker_in_an_unmounted_folder(live: Site) -> None:

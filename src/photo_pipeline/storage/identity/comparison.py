@@ -1,6 +1,6 @@
 """Compare a storage with the record in the database.
 
-The right storage has a marker file ("note") that is named after the id in that record.
+The right storage has an id file that is named after the id in that record.
 """
 
 import asyncio
@@ -29,7 +29,7 @@ from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.generation import Generations
 from photo_pipeline.storage.identity.heartbeat import Heartbeat
-from photo_pipeline.storage.identity.notes import key_of, lacks_database_name, note_for
+from photo_pipeline.storage.identity.id_files import id_file_content, key_of, lacks_database_name
 from photo_pipeline.storage.identity.purpose import Purpose
 from photo_pipeline.storage.identity.restore_marker import RestoreMarker, UnfinishedRestore
 from photo_pipeline.storage.identity.takedown_count import TakedownCount
@@ -235,10 +235,14 @@ class StorageIdentity:
             await asyncio.sleep(align_to_tick(CHECK_INTERVAL_S))
 
     async def _send_heartbeat(self) -> None:
-        """Also send one while the roles wait for anything but the restore of their own database."""
+        """Send a heartbeat if the storage is right, or only waits for a recovery.
+
+        That includes the restore of another database, which must notice these roles. A wrong
+        storage, a superseded database and the restore of this database get no heartbeat.
+        """
         if self.heartbeat and self._problem in (None, RESTORED, UNKNOWN_RESTORE):
-            marker_was_seen = self._problem is not UNKNOWN_RESTORE
-            await self.heartbeat.send_if_due(marker_was_seen=marker_was_seen)
+            id_file_was_seen = self._problem is not UNKNOWN_RESTORE
+            await self.heartbeat.send_if_due(id_file_was_seen=id_file_was_seen)
 
     async def find_mismatch(self, *, may_claim: bool = True) -> Mismatch | None:
         """Return why the roles must not use this storage with the database, or None."""
@@ -247,15 +251,15 @@ class StorageIdentity:
             return unfinished
         if other_kind := await self._find_other_kind():
             return other_kind
-        if problem := await self.find_problem(may_claim=may_claim):
+        if problem := await self.find_wrong_storage(may_claim=may_claim):
             return problem
         return await self.find_move(may_join=may_claim) or await self.find_restore()
 
     async def _find_other_kind(self) -> Mismatch | None:
         """Refuse a folder while other roles use a bucket, and the other way round.
 
-        Both have the marker after a move, but only one gets the new photos. Once this role has seen
-        the others at work, it never takes over: their silence may be an outage or a restart.
+        Both have the id file after a move, but only one gets the new photos. Once this role has
+        seen the others at work, it never takes over: their silence may be an outage or a restart.
         """
         record = await self.records.find()
         if record is None or _is_folder(record.url) == _is_folder(self.url):
@@ -267,29 +271,31 @@ class StorageIdentity:
             return self._describe_other(record)
         return None
 
-    async def find_problem(self, *, may_claim: bool = True) -> Mismatch | None:
+    async def find_wrong_storage(self, *, may_claim: bool = True) -> Mismatch | None:
         """Return why this is not the right storage, or None if it is.
+
+        Unlike ``find_mismatch``, this notices neither a restore nor a superseded database.
 
         With *may_claim*, record this storage if the database has no record yet, or if the recorded
         storage has no photos and no running role uses it.
         """
         while True:  # start again if another role changes the record before the claim below
             record = await self.records.find()
-            marker_size = None if record is None else await self.blobs.size(key_of(record.id))
-            if record is not None and marker_size is not None:  # this is the right storage
+            id_file_size = None if record is None else await self.blobs.size(key_of(record.id))
+            if record is not None and id_file_size is not None:  # this is the right storage
                 if may_claim:
-                    await self._renew_if_due(record, marker_size)
+                    await self._renew_if_due(record, id_file_size)
                 return None
             photos = await self.photos.page(Selection(statuses=NOT_DELETED), PHOTOS_TO_CHECK)
-            if mismatch := await self._judge_without_marker(record, photos):
+            if mismatch := await self._judge_without_id_file(record, photos):
                 return mismatch
             if not may_claim or await self._claim(record, has_photos=bool(photos)):
                 return None
 
-    async def _judge_without_marker(
+    async def _judge_without_id_file(
         self, record: StorageRecord | None, latest_photos: Sequence[Photo]
     ) -> Mismatch | None:
-        """Return why this storage, which has no marker, must not be claimed, or None if it may."""
+        """Return why this storage without an id file must not be claimed, or None if it may."""
         if not latest_photos:
             # Without photos to judge by, the recorded storage wins while a role still uses it.
             if record is not None and utc_now() - record.used_at < UNUSED:
@@ -301,14 +307,14 @@ class StorageIdentity:
             return None
         return self._describe_lost(record)
 
-    async def _renew_if_due(self, record: StorageRecord, marker_size: int) -> None:
-        """Record that this storage is still in use, and update a marker of an earlier release."""
+    async def _renew_if_due(self, record: StorageRecord, id_file_size: int) -> None:
+        """Record that this storage is still in use, and update an id file of an earlier release."""
         if utc_now() - record.used_at <= RENEW:
             return
         await self.records.put(self._record(record.id), instead_of=record)
-        if lacks_database_name(marker_size):
-            with suppress(BlobUnavailableError):  # the old marker works too
-                await self._write_note(record.id)
+        if lacks_database_name(id_file_size):
+            with suppress(BlobUnavailableError):  # the old file works too
+                await self._write_id_file(record.id)
 
     async def find_unfinished_restore(self) -> Mismatch | None:
         restore = await self.restore_marker.find() if self.restore_marker else None
@@ -334,12 +340,12 @@ class StorageIdentity:
     async def _claim(self, record: StorageRecord | None, *, has_photos: bool) -> bool:
         """Make this the right storage; return False if another role was faster.
 
-        A storage that *has_photos* is a backup without its marker, so it keeps the recorded id.
-        Any other storage gets a new id, whose marker is removed again if the claim fails.
+        A storage that *has_photos* is a backup without its id file, so it keeps the recorded id.
+        Any other storage gets a new id, whose file is removed again if the claim fails.
         """
         recorded_id = record.id if record is not None and has_photos else None
         storage_id = self._new_id if recorded_id is None else recorded_id
-        await self._write_note(storage_id)
+        await self._write_id_file(storage_id)
         stored = await self.records.put(self._record(storage_id), instead_of=record)
         if stored is not None and stored.id == storage_id:
             log.info("storage.recorded", url=self.url)
@@ -348,8 +354,8 @@ class StorageIdentity:
             await self.blobs.delete(key_of(storage_id))
         return False
 
-    async def _write_note(self, storage_id: str) -> None:
-        await self.blobs.write(key_of(storage_id), note_for(self.database, self.host))
+    async def _write_id_file(self, storage_id: str) -> None:
+        await self.blobs.write(key_of(storage_id), id_file_content(self.database, self.host))
 
     async def _holds_any(self, photos: Sequence[Photo]) -> bool:
         keys = map(self.purpose.original, photos)

@@ -44,7 +44,11 @@ class Generation:
         return cls(highest + 1, uuid4().hex)
 
     def supersedes(self, other: "Generation") -> bool:
-        """Of two rivals, the one that has reached the storage or the repository wins."""
+        """Return whether this generation, read from a storage or a snapshot, replaces *other*.
+
+        Of two rivals with the same number, the one that has reached the storage or the repository
+        wins.
+        """
         return self != other and self.number >= other.number
 
     def __str__(self) -> str:
@@ -139,5 +143,8 @@ class Generations:
 
 
 def _key(storage_id: str) -> str:
-    """Installations may share a storage, so each has its own file."""
+    """Return the key of the generation file.
+
+    Installations may share a storage, so each has its own file.
+    """
     return f"{FOLDER}/{storage_id}.txt"

@@ -1,6 +1,6 @@
 """Show in the storage that the roles are running, for a restore that has another database.
 
-The role that first notes the time in the database writes that time into the storage's marker. So
+The role that first notes the time in the database writes that time into the storage's id file. So
 the number of requests does not grow with the number of roles.
 """
 
@@ -12,7 +12,7 @@ from typing import Final
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import BlobUnavailableError
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.identity.notes import key_of, note_for
+from photo_pipeline.storage.identity.id_files import id_file_content, key_of
 from photo_pipeline.storage.mongo.installation.state import MongoHeartbeats, MongoStorageRecords
 
 INTERVAL: Final = timedelta(seconds=62)
@@ -21,7 +21,7 @@ INTERVAL: Final = timedelta(seconds=62)
 
 @dataclass(eq=False, repr=False, kw_only=True)
 class Heartbeat:
-    """Rewrites the marker in ``blobs``, which names *database* and *host*."""
+    """Rewrites the id file in ``blobs``, which names *database* and *host*."""
 
     blobs: Blobs
     records: MongoStorageRecords
@@ -30,8 +30,8 @@ class Heartbeat:
     host: str
     _paused_until: float = float("-inf")
 
-    async def send_if_due(self, *, marker_was_seen: bool) -> None:
-        """Write the time into the marker, but never create one. May raise a RetryableError."""
+    async def send_if_due(self, *, id_file_was_seen: bool) -> None:
+        """Write the time into the id file, but never create one. May raise a RetryableError."""
         if time.monotonic() < self._paused_until:
             return
         previous = await self.heartbeats.latest()
@@ -41,13 +41,14 @@ class Heartbeat:
         record = await self.records.find()
         if record is None:
             return
-        marker = key_of(record.id)
-        if not marker_was_seen and await self.blobs.size(marker) is None:
+        key = key_of(record.id)
+        if not id_file_was_seen and await self.blobs.size(key) is None:
             return
         if not await self.heartbeats.put(now, instead_of=previous):
             return  # another role was faster
+        content = id_file_content(self.database, self.host, heartbeat=now)
         try:
-            await self.blobs.rewrite(marker, note_for(self.database, self.host, heartbeat=now))
+            await self.blobs.rewrite(key, content)
         except BlobUnavailableError:
             # This role may have only read access, so leave the heartbeat to the others.
             self._paused_until = time.monotonic() + INTERVAL.total_seconds()

@@ -27,7 +27,7 @@ from photo_pipeline.storage.blobs import (
     is_size,
 )
 from photo_pipeline.storage.identity import takedown_count
-from photo_pipeline.storage.identity.notes import key_of
+from photo_pipeline.storage.identity.id_files import key_of
 from photo_pipeline.storage.inventory import all_photos, with_files
 from photo_pipeline.storage.local.durable import TEMPORARY
 from photo_pipeline.storage.local.files import FileBlobs

@@ -26,7 +26,7 @@ from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs
 from photo_pipeline.storage.identity.generation import Generation, Generations
-from photo_pipeline.storage.identity.notes import key_of, note_for
+from photo_pipeline.storage.identity.id_files import id_file_content, key_of
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS
 from photo_pipeline.storage.inventory import PAGE, all_photos, recorded_files
 from photo_pipeline.storage.local.files import FileBlobs
@@ -67,7 +67,8 @@ async def restore_missing_files(settings: Settings, *, dry_run: bool = False) ->
             refill = Refill(repository, folder, stores.photos, blobs, lost)
             await refill.run(snapshots, await Generations(blobs, database).current())
             if await blobs.size(key_of(storage_id)) is None:
-                await blobs.write(key_of(storage_id), note_for(database.name, socket.gethostname()))
+                content = id_file_content(database.name, socket.gethostname())
+                await blobs.write(key_of(storage_id), content)
             show("writing the recovery records that no snapshot has")
             await _record_takedowns(stores, blobs)
             await MongoBookmark(database, BOOKMARK).reset()  # reconcile adds the owners' erasures

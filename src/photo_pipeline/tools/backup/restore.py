@@ -20,7 +20,7 @@ from photo_pipeline.settings import Settings
 from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.blobs import ORIGINALS, Blobs
 from photo_pipeline.storage.identity.generation import Generation, Generations
-from photo_pipeline.storage.identity.notes import key_of
+from photo_pipeline.storage.identity.id_files import key_of
 from photo_pipeline.storage.identity.restore_marker import RestoreMarker, UnfinishedRestore
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.backups import (
@@ -209,12 +209,12 @@ def choose_snapshot(snapshots: Sequence[BackupSnapshot], snapshot_id: str) -> Ba
     return matches[0]
 
 
-def _marker_of(snapshot: BackupSnapshot) -> str:
+def _id_file_of(snapshot: BackupSnapshot) -> str:
     return key_of(snapshot.storage_id or "unknown")
 
 
 async def _is_own_storage(snapshot: BackupSnapshot, blobs: Blobs) -> bool:
-    return await blobs.size(_marker_of(snapshot)) is not None
+    return await blobs.size(_id_file_of(snapshot)) is not None
 
 
 async def _require_own_storage(snapshot: BackupSnapshot, blobs: Blobs, url: str) -> None:
@@ -228,7 +228,7 @@ async def _require_own_storage(snapshot: BackupSnapshot, blobs: Blobs, url: str)
         cause = f"snapshot {snapshot} has no photos"
         remedy = "first restore your copy of the bucket, or name a snapshot that has photos"
     raise BackupError(
-        f"{cause}, and {url} is not the snapshot's storage: it lacks {_marker_of(snapshot)}. "
+        f"{cause}, and {url} is not the snapshot's storage: it lacks {_id_file_of(snapshot)}. "
         f"Correct PHOTO_STORAGE_URL, or {remedy}; nothing was changed"
     )
 

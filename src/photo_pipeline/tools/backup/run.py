@@ -73,8 +73,9 @@ async def back_up(
     heartbeat_url: URL | None = None,
     take_over: bool = False,
 ) -> int:
-    """Make and check a snapshot, remove those that are *keep_s* older; return the exit status.
+    """Make and check a snapshot; return the exit status.
 
+    Then remove the snapshots that are more than *keep_s* older than the new one.
     With *take_over*, supersede another server that makes backups of this site.
     """
     url = settings.store.storage_url

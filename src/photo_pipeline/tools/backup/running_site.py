@@ -15,7 +15,7 @@ from photo_pipeline.domain.photo import first_id, utc_now
 from photo_pipeline.errors import BackupError
 from photo_pipeline.storage.blobs import SHARDS, Blobs
 from photo_pipeline.storage.identity import comparison, takedown_count
-from photo_pipeline.storage.identity.notes import database_in, has_heartbeat, read_notes
+from photo_pipeline.storage.identity.id_files import database_in, has_heartbeat, read_id_files
 from photo_pipeline.storage.identity.restore_marker import RESTORING
 from photo_pipeline.storage.inventory import END_OF_TIME
 from photo_pipeline.storage.mongo.client import Database
@@ -55,24 +55,24 @@ async def require_no_running_site(database: Database, blobs: Blobs, url: str) ->
     await synchronize_clock(database)
     records = MongoStorageRecords(database)
     record = await records.find()
-    notes = await read_notes(blobs)
+    id_files = await read_id_files(blobs)
     own_heartbeat = await MongoHeartbeats(database).latest()
     # The storage's id proves nothing, because a database from a backup has it too.
-    has_other_users = any(not has_heartbeat(note, own_heartbeat) for note in notes.values())
+    has_other_users = any(not has_heartbeat(each, own_heartbeat) for each in id_files.values())
     # Roles do not renew their record while they wait for a restore.
     if has_other_users or await blobs.size(RESTORING) is not None:
-        await _watch_storage(blobs, url, notes, records, record)
+        await _watch_storage(blobs, url, id_files, records, record)
     await _wait_until_unused(records, record)
 
 
 async def _watch_storage(
     blobs: Blobs,
     url: str,
-    notes: dict[str, bytes],
+    id_files: dict[str, bytes],
     records: MongoStorageRecords,
     record: StorageRecord | None,
 ) -> None:
-    """Raise BackupError if the storage, whose markers were *notes*, changes within WATCH_S."""
+    """Raise BackupError if the storage, which had these *id_files*, changes within WATCH_S."""
     show(f"waiting {WATCH_S:.0f} s, to see whether a running site still uses {url}")
     deadline = time.monotonic() + WATCH_S
     oldest_id = first_id(utc_now() - RECENT)
@@ -80,9 +80,9 @@ async def _watch_storage(
     while True:
         is_last_look = time.monotonic() >= deadline
         await _require_same_record(records, record)
-        for key, note in (await read_notes(blobs)).items():
-            if note != notes.get(key):
-                user = database_in(key, note)
+        for key, content in (await read_id_files(blobs)).items():
+            if content != id_files.get(key):
+                user = database_in(key, content)
                 raise BackupError(f"a running site uses {url} (database {user}).\n{_REHEARSAL}")
         if is_last_look:
             break

@@ -83,7 +83,10 @@ async def _describe_snapshot(generations: Generations) -> str | None:
 
 
 async def _take_storage(generations: Generations, recover: Callable[[], Awaitable[int]]) -> int:
-    """Both servers count as superseded until the last step, so the command can be repeated."""
+    """Begin a new generation in the storage, recover, and then adopt it in the database.
+
+    Both servers count as superseded until the last step, so the command can be repeated.
+    """
     generation = await generations.next()
     await generations.write_to_storage(generation)
     show(f"waiting {NOTICE_S:.0f} s, until the other server's roles have stopped their work")

@@ -20,7 +20,7 @@ from photo_pipeline.storage.backends import open_blobs, open_picture_links
 from photo_pipeline.storage.blobs import UNLIMITED, Blobs, archived_original_key
 from photo_pipeline.storage.identity.comparison import Mismatch
 from photo_pipeline.storage.identity.confirmed_blobs import require_room
-from photo_pipeline.storage.identity.notes import other_databases
+from photo_pipeline.storage.identity.id_files import other_databases
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS, Purpose
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords

@@ -14,15 +14,16 @@ PROGRESS_FILE: Final = "moving-photos.json"
 class MoveProgress(BaseModel, frozen=True):
     """How far the move to ``destination`` has come.
 
-    Roles rewrite the marker of their storage every minute. So a marker with another text than
-    those here shows that a site has used the bucket, or the volume, in the meantime.
+    Roles rewrite the id file of their storage every minute. So an id file with another text than
+    those here shows that a site has used the bucket, or the volume, in the meantime. The names of
+    the fields are stored, and call these files markers.
     """
 
     destination: str
     copied_markers: frozenset[str] = frozenset()
-    """All marker texts that this move may have written into the bucket."""
+    """All texts of id files that this move may have written into the bucket."""
     verified_markers: frozenset[str] | None = None
-    """The volume's marker texts when the bucket was found complete."""
+    """The texts of the volume's id files when the bucket was found complete."""
     verified_at: datetime | None = None
     is_backed_up: bool = False
     """Whether a whole backup of the volume was made after ``verified_at``."""

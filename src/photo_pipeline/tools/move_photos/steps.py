@@ -26,7 +26,7 @@ from photo_pipeline.settings.restic import BACKUP_PHOTOS
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.blobs import IDENTITIES, UPLOAD_PARTS
-from photo_pipeline.storage.identity.notes import read_notes
+from photo_pipeline.storage.identity.id_files import read_id_files
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.local.durable import TEMPORARY, sync_folder
 from photo_pipeline.storage.local.files import FileBlobs
@@ -44,7 +44,7 @@ from photo_pipeline.tools.site_folder import MOVED
 from photo_pipeline.tools.verify.run import NOTHING_TO_CHECK, verify
 
 _NOT_RETIRED: Final = (MOVED, PROGRESS_FILE, LOCK, "lost+found")
-# The markers change while the site runs, so ``finish`` copies them itself.
+# The id files change while the site runs, so ``finish`` copies them itself.
 _NOT_SYNCHRONIZED: Final = (*NOT_BACKED_UP, DUMP, PROGRESS_FILE, IDENTITIES)
 _EXCLUSIONS: Final = [f"- /{name}{below}" for name in _NOT_SYNCHRONIZED for below in ("", "/**")]
 
@@ -101,18 +101,18 @@ async def finish(move: Move) -> None:
         filters = [f"+ /{UPLOAD_PARTS}*", *_EXCLUSIONS]  # so that uploads can resume
         await rclone.synchronize(move.volume, move.bucket, filters, is_in_use=False)
 
-        notes = await read_notes(FileBlobs(move.volume))
-        markers = _texts(notes)
-        progress = progress.model_copy(update={"copied_markers": progress.copied_markers | markers})
-        progress.write(move.volume)  # first, so that no marker in the bucket is unknown
-        await open_blobs(move.url).write_all(notes)
+        id_files = await read_id_files(FileBlobs(move.volume))
+        texts = _texts(id_files)
+        progress = progress.model_copy(update={"copied_markers": progress.copied_markers | texts})
+        progress.write(move.volume)  # first, so that no id file in the bucket is unknown
+        await open_blobs(move.url).write_all(id_files)
 
         if not await _is_bucket_complete(move):
             raise MoveError(
                 "the bucket does not match the database, so the site keeps its volume; repair "
                 "what photo-pipeline verify --quick finds there, and repeat the command"
             )
-        verified = {"verified_markers": markers, "verified_at": utc_now()}
+        verified = {"verified_markers": texts, "verified_at": utc_now()}
         progress.model_copy(update=verified).write(move.volume)
 
 
@@ -126,8 +126,8 @@ async def retire(move: Move) -> None:
     moved = move.volume / MOVED
     with _without_backups(move.volume):
         if not moved.exists():
-            markers = _texts(await read_notes(FileBlobs(move.volume)))
-            if markers != progress.verified_markers:
+            texts = _texts(await read_id_files(FileBlobs(move.volume)))
+            if texts != progress.verified_markers:
                 raise MoveError(
                     "the bucket may lack photos of the volume; remove PHOTO_STORAGE_URL from "
                     "site/settings.env, and repeat the command"
@@ -176,7 +176,10 @@ async def _is_bucket_complete(move: Move) -> bool:
 
 
 async def _was_backed_up(move: Move, progress: MoveProgress) -> bool:
-    """Ask the database, because a backup that fails can leave an incomplete snapshot."""
+    """Return whether a whole backup was made after the bucket was verified.
+
+    Ask the database, because a backup that fails can leave an incomplete snapshot.
+    """
     async with open_database(move.settings.store.mongo_url) as database:
         latest = await latest_backup(database)
     if latest is None or progress.verified_at is None:
@@ -217,7 +220,7 @@ async def _require_site_storage(move: Move) -> None:
         raise MoveError(
             "the photos of this volume were already moved; set PHOTO_STORAGE_URL to their bucket"
         )
-    if not await read_notes(FileBlobs(move.volume)):
+    if not await read_id_files(FileBlobs(move.volume)):
         raise MoveError(
             f"the volume lacks {IDENTITIES}, so it is not the site's storage; start a new site "
             "once, or set PHOTO_STORAGE_URL to the storage that has the photos"
@@ -248,13 +251,13 @@ async def _claim_bucket(move: Move) -> MoveProgress:
     than a restored volume.
     """
     try:
-        bucket_markers = _texts(await read_notes(open_blobs(move.url)))
+        texts_in_bucket = _texts(await read_id_files(open_blobs(move.url)))
     except BlobUnavailableError as error:
         remedy = remedy_for("the URL", move.url, error)
         raise MoveError(f"cannot list the bucket ({error.message}); {remedy}") from None
     earlier = MoveProgress.read(move.volume, move.destination)
-    copied_markers = earlier.copied_markers if earlier else frozenset()
-    if not bucket_markers <= copied_markers:
+    copied_texts = earlier.copied_markers if earlier else frozenset()
+    if not texts_in_bucket <= copied_texts:
         raise MoveError(
             f"the bucket {move.bucket.bucket} is not empty, and a site may have used it, so "
             "nothing was moved; create a bucket only for these photos"
@@ -266,10 +269,10 @@ async def _claim_bucket(move: Move) -> MoveProgress:
                 f"the bucket {move.bucket.bucket} is not empty, so nothing was moved; "
                 "create a bucket only for the photos"
             )
-    progress = MoveProgress(destination=move.destination, copied_markers=copied_markers)
+    progress = MoveProgress(destination=move.destination, copied_markers=copied_texts)
     progress.write(move.volume)
     return progress
 
 
-def _texts(notes: Mapping[str, bytes]) -> frozenset[str]:
-    return frozenset(f"{key}\n{note.decode(errors='replace')}" for key, note in notes.items())
+def _texts(id_files: Mapping[str, bytes]) -> frozenset[str]:
+    return frozenset(f"{key}\n{data.decode(errors='replace')}" for key, data in id_files.items())

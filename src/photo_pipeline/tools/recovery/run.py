@@ -15,7 +15,7 @@ from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import open_verified, storage_identity
 from photo_pipeline.settings import Settings
 from photo_pipeline.settings.safeguards import Safeguard
-from photo_pipeline.storage.identity.notes import other_databases
+from photo_pipeline.storage.identity.id_files import other_databases
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS
 from photo_pipeline.storage.identity.takedown_count import TakedownCount
 from photo_pipeline.storage.inventory import unknown_photos

@@ -54,7 +54,7 @@ _PASSWORD_BYTES: Final = 24
 _HEARTBEAT_COMMENT: Final = "Each successful backup requests this URL."
 _REPORT: Final = UNFINISHED / "install"
 _RESTORE: Final = UNFINISHED / "restore"
-_LOST_STORAGE: Final = UNFINISHED / "lost-storage"  # the storage lacked its marker before a restore
+_LOST_STORAGE: Final = UNFINISHED / "lost-storage"
 
 
 def install(

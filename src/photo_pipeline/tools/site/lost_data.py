@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from photo_pipeline.errors import BackupError, MissingRepositoryError, SettingsError
 from photo_pipeline.settings import StoreSettings
 from photo_pipeline.storage.backends import open_blobs
-from photo_pipeline.storage.identity.notes import key_of
+from photo_pipeline.storage.identity.id_files import key_of
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.tools.backup.repository import Repository, latest_snapshot
@@ -21,7 +21,7 @@ async def is_database_unused(store: StoreSettings) -> bool:
 
 
 async def is_storage_lost(storage_url: str, repository: Repository) -> bool:
-    """Return whether the storage lacks the marker that it had at the latest backup."""
+    """Return whether the storage lacks the id file that it had at the latest backup."""
     snapshots = await repository.snapshots()
     storage_id = latest_snapshot(snapshots).storage_id if snapshots else None
     if storage_id is None:

@@ -23,7 +23,7 @@ from photo_pipeline.running.lifecycle import only_first_error
 from photo_pipeline.settings import Settings, WorkSettings
 from photo_pipeline.stages import load
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.identity.notes import other_databases
+from photo_pipeline.storage.identity.id_files import other_databases
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.inventory import (
     all_photos,

@@ -89,7 +89,7 @@ async def archives_in_use(database: Database) -> list[str]:
 
 
 class MongoHeartbeats:
-    """The time that a role has last written into the marker of the photo storage.
+    """The time that a role has last written into the id file of the photo storage.
 
     It is no field of the storage's record, which roles of 0.8.0 replace as a whole.
     """
