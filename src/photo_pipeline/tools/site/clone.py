@@ -23,7 +23,7 @@ DOT_ENV: Final = Path(".env")
 NEXT_DOT_ENV: Final = Path(".env.new")
 """The script checks the site with this file, and only then renames it to .env."""
 UNFINISHED: Final = Path(".unfinished")
-"""Has a file for each command or step that must be repeated."""
+"""The state that the steps share with ``./photo-pipeline``, whose first lines list the entries."""
 IN_CONTAINER: Final = Path("/run/site")
 
 _NEW_SITE: Final = UNFINISHED / "site"
