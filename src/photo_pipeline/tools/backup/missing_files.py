@@ -11,10 +11,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.removal.takedowns import Takedown, takedowns_of
 from photo_pipeline.domain.removal.trash import undeleted
-from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import BackupError, MissingBlobError
 from photo_pipeline.reconcile.takedowns import BOOKMARK
@@ -40,7 +39,7 @@ from photo_pipeline.tools.backup.needed_files import has_lost_original, needed_a
 from photo_pipeline.tools.backup.programs import show
 from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository
 from photo_pipeline.tools.backup.snapshot_files import SnapshotFile, download, lacking_files
-from photo_pipeline.tools.recovery.files import ReplacedFiles, copy_blob, replace_files
+from photo_pipeline.tools.recovery.files import ReplacedFiles, copy_blob, replace_files, start_run
 from photo_pipeline.workflows.takedowns import record_takedowns
 
 CONCURRENT_COPIES: Final = 8
@@ -223,11 +222,7 @@ async def _retry_failed(photos: Photos, blobs: Blobs) -> int:
             has_missed_file = photo.error and photo.error.code == MissingBlobError.code
             if not has_missed_file or await has_lost_original(photo, photos, blobs):
                 continue
-            change = rerun(
-                photo, preset=photo.preset, pipeline=photo.pipeline, from_stage=None, at=utc_now()
-            )
-            result = await photos.apply(photo.id, photo.run, change)
-            if result.applied:
+            if await start_run(photo, photos):
                 runs += 1
     return runs
 

@@ -80,13 +80,18 @@ async def replace_vectors(photos: Photos) -> int:
     runs = 0
     async for page in all_photos(photos, (PhotoStatus.DONE,)):
         for photo in await lacking_vectors(page, photos.vectors):
-            change = rerun(
-                photo, preset=photo.preset, pipeline=photo.pipeline, from_stage=DETECT, at=utc_now()
-            )
-            result = await photos.apply(photo.id, photo.run, change)
-            if result.applied:
+            if await start_run(photo, photos, from_stage=DETECT):
                 runs += 1
     return runs
+
+
+async def start_run(photo: Photo, photos: Photos, *, from_stage: str | None = None) -> bool:
+    """Start a run with the photo's own preset; return False if the photo has changed meanwhile."""
+    change = rerun(
+        photo, preset=photo.preset, pipeline=photo.pipeline, from_stage=from_stage, at=utc_now()
+    )
+    result = await photos.apply(photo.id, photo.run, change)
+    return result.applied
 
 
 async def _run_again(photo: Photo, blobs: Blobs, *, reviews_uncovering: bool) -> Change:
