@@ -37,11 +37,7 @@ class Site:
         return (await self.api.json("/jobs", "POST", 202, json=body))["id"]
 
     async def finished(self, job_id: str) -> dict[str, Any]:
-        async def ended() -> Any:
-            job = await self.api.json(f"/jobs/{job_id}")
-            return job["finished_at"] and job
-
-        return await until(ended, within_s=300, interval_s=0.25)
+        return await self.api.finished_job(job_id, within_s=300)
 
     async def kill_reconcile_during(self, job_id: str) -> None:
         async def has_begun() -> Any:

@@ -111,8 +111,7 @@ class Library:
         return await until(ended, within_s=within_s)
 
     async def judge(self, name: str, verdict: str | None, status: int = 200, **more: Any) -> Any:
-        body = {"verdict": verdict, **more}
-        return await self.api.json(f"/review/{self.ids[name]}", "POST", status, json=body)
+        return await self.api.decide(self.ids[name], verdict, status, **more)
 
     async def report(self, name: str, status: int = 200, **body: Any) -> Any:
         return await self.api.json(f"/photos/{self.ids[name]}/reports", "POST", status, json=body)
@@ -130,12 +129,9 @@ class Library:
 
     async def remove(self, path: str) -> None:
         accepted = await self.api.json(path.format_map(self.ids), "DELETE", 202)
-        if job := accepted.get("job") or ("action" in accepted and accepted["id"]):
-
-            async def is_done() -> bool:
-                return (await self.api.json(f"/jobs/{job}"))["state"] == "done"
-
-            await until(is_done, interval_s=0.25)
+        if job_id := accepted.get("job") or ("action" in accepted and accepted["id"]):
+            job = await self.api.finished_job(job_id)
+            assert job["state"] == "done", job
 
     async def reprocess(self, name: str, preset: str) -> None:
         body = {"preset": preset}

@@ -10,6 +10,7 @@ from photo_pipeline.api.access.api_keys.keys import key_line
 from photo_pipeline.api.access.browser_sessions import COOKIE
 from photo_pipeline.api.access.caller import Scope
 from support.http_contract import checking, http_contract
+from support.waiting import DEADLINE_S, until
 
 OPERATOR = "photo_operator"
 KEYS = key_line("operator", set(Scope) - {Scope.EDIT}, OPERATOR)
@@ -78,3 +79,25 @@ class Caller:
         headers = {"Idempotency-Key": key} if key else {}
         async with self.request("POST", path, data=form, headers=headers) as response:
             return response.status, await response.json()
+
+    async def replace_file(self, photo_id: str, data: bytes, **fields: str) -> int:
+        """Send a new original; return the status of the response."""
+        form = aiohttp.FormData(fields)
+        form.add_field("file", io.BytesIO(data), filename="new.jpg")
+        return await self.status(f"/photos/{photo_id}/original", "PUT", data=form)
+
+    async def decide(
+        self, photo_id: str, verdict: str | None, status: int = 200, **fields: Any
+    ) -> Any:
+        """Send a moderator's verdict; return the body of a response that must have *status*."""
+        body = {"verdict": verdict, **fields}
+        return await self.json(f"/review/{photo_id}", "POST", status, json=body)
+
+    async def finished_job(self, job_id: str, *, within_s: float = DEADLINE_S) -> Any:
+        """Return the job once it is done or stopped. A role must run it."""
+
+        async def finished() -> Any:
+            job = await self.json(f"/jobs/{job_id}")
+            return job["finished_at"] and job
+
+        return await until(finished, within_s=within_s, interval_s=0.1)

@@ -17,7 +17,6 @@ from support.backups import PRESETS, ROLES, SIGNING_SECRET, Library
 from support.outcome_watcher import Watcher, watching_outcomes
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.servers.processes import Fleet, Space, new_space
-from support.waiting import until
 
 
 @dataclass
@@ -53,14 +52,7 @@ class Site:
 
     async def run_job(self, action: str, **photos: Any) -> dict[str, Any]:
         job = await self.api.json("/jobs", "POST", 202, json={"action": action, "photos": photos})
-        return await self.until_finished(job)
-
-    async def until_finished(self, job: dict[str, Any]) -> dict[str, Any]:
-        async def finished() -> Any:
-            state = await self.api.json(f"/jobs/{job['id']}")
-            return state["finished_at"] and state
-
-        return await until(finished)
+        return await self.api.finished_job(job["id"])
 
 
 def all_files(space: Space) -> list[Path]:

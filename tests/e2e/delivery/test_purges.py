@@ -73,7 +73,7 @@ async def test_erasure_of_many_photos_keeps_to_the_free_plan(
         await MongoPhotos(database).insert(photo)
 
     job = await api.json("/owners/ada", "DELETE", 202)
-    job = await reaches(api, f"/jobs/{job['id']}", lambda job: job["finished_at"], within_s=240)
+    job = await api.finished_job(job["id"], within_s=240)
 
     assert (job["state"], job["done"], job["failed"], job["purges_owed"]) == ("done", PHOTOS, 0, 0)
     assert cdn.purged == {photo.id for photo in photos}
@@ -95,7 +95,7 @@ async def test_waiting_events_are_counted_and_lose_erased_data(
     await reaches(api, "/queues", lambda queues: notify(queues)["retrying"] == 2)
     await api.json(f"/photos/{given}", "PATCH", json={"owner": "grace"})
     job = await api.json("/owners/wombat", "DELETE", 202)
-    await reaches(api, f"/jobs/{job['id']}", lambda job: job["finished_at"])
+    await api.finished_job(job["id"])
     refused = len(broken_receiver.calls)
     broken_receiver.responses.clear()
 
@@ -129,7 +129,7 @@ async def test_dead_letters_of_deletions_can_be_replayed(
 
     await until(all_events_have_failed)
     job = await api.json("/owners/wombat", "DELETE", 202)
-    await reaches(api, f"/jobs/{job['id']}", lambda job: job["finished_at"])
+    await api.finished_job(job["id"])
     (kept,) = await database["dead_letters"].find({"photo_id": erased}).to_list(None)
     assert "wombat" not in str(kept)
     assert PHOTO.name not in str(kept)

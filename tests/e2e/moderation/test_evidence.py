@@ -49,7 +49,7 @@ async def test_removal_waits_for_the_date(site: Site, owner: str, end: str) -> N
         path = f"/owners/{owner}" if end == "owner's erasure" else f"/photos/{photo_id}?erase=true"
         caller = own.api if end == "erasure by token" else site.api
         accepted = await caller.json(path, "DELETE", 202)
-        job = await site.until_finished({"id": accepted.get("job") or accepted["id"]})
+        job = await site.api.finished_job(accepted.get("job") or accepted["id"])
         assert (job["total"], job["skipped"], job["preserved"]) == (1, 1, 1)
     await photos.restore(word, 410)
     await photos.upload("marker")  # when this one has left the trash, the other was looked at

@@ -91,10 +91,8 @@ async def upload(api: Caller, **fields: str) -> str:
 
 
 async def until_done(api: Caller, job_id: str) -> None:
-    async def is_done() -> bool:
-        return bool((await api.json(f"/jobs/{job_id}"))["state"] == "done")
-
-    await until(is_done)
+    job = await api.finished_job(job_id)
+    assert job["state"] == "done", job
 
 
 async def test_each_process_logs_its_skew(service: Service) -> None:

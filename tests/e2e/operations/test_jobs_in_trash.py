@@ -40,7 +40,8 @@ async def test_restored_photos_have_what_jobs_gave_them(site: Site, owner: str) 
     to_signed = {"action": "reprocess", "photos": {"ids": [photos.ids["signed"]]}, "to": "private"}
 
     await site.run_job("hide", owner=owner, q="hidden")
-    await site.until_finished(await site.api.json("/jobs", "POST", 202, json=to_signed))
+    reprocessing = await site.api.json("/jobs", "POST", 202, json=to_signed)
+    await site.api.finished_job(reprocessing["id"])
     job = await site.run_job("delete", owner=owner, q="banned")
 
     assert (job["total"], job["done"], job["skipped"], job["in_trash"]) == (0, 0, 0, 1)

@@ -80,7 +80,7 @@ async def test_token_restores_only_what_its_owner_deleted(site: Site, owner: str
     job = await site.api.json("/jobs", "POST", 202, json=job)
     await own.remove("/photos/{by job}")
     await site.api.json(f"/jobs/{job['id']}", "POST", json={"state": "running"})
-    await site.until_finished(job)
+    await site.api.finished_job(job["id"])
     operator, stranger = replace(own, api=site.api), replace(own, api=await site.api.token("eve"))
     for photos, name in ((own, "by owner"), (own, "by both"), (operator, "by both")):
         await photos.remove(f"/photos/{own.ids[name]}")

@@ -6,7 +6,6 @@ A new endpoint for owners fails here until it is listed in REQUESTS. ``-s`` show
 # ruff: noqa: T201
 
 import asyncio
-import io
 import json
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping
@@ -109,8 +108,7 @@ class User:
         return await self.send("POST", f"/photos/{self.edited}/cover", body)
 
     async def replace_file(self, _: int) -> int:
-        path, form = f"/photos/{self.edited}/original", {"file": io.BytesIO(CAT)}
-        return await self.caller.status(path, "PUT", data=form)
+        return await self.caller.replace_file(self.edited, CAT)
 
     async def rename(self, n: int) -> int:
         return await self.send("PATCH", f"/photos/{self.edited}", {"title": str(n)})

@@ -24,7 +24,7 @@ from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.reconcile.retained_files import empty_expired
 from photo_pipeline.settings import read_settings
 from photo_pipeline.workflows.takedowns import record_takedowns_of
-from support.api import api_over
+from support.api import PHOTO, api_over
 from support.fakes.jobs import no_gate_problem
 from support.fakes.outbox import outbox_of
 from support.owners import Caller
@@ -74,6 +74,12 @@ class FakeSite:
 
     async def restore(self, caller: Caller) -> int:
         return await self.send(caller, "POST", "/photos/{}/restore")
+
+    async def replace_file(self, caller: Caller, data: bytes = PHOTO) -> int:
+        """Return the status of the response. The new file waits for ``world.run``."""
+        status = await caller.replace_file(self.photo.id, data)
+        await self.services.background.drain(60)
+        return status
 
     async def review(self, **body: Any) -> None:
         assert await self.send(self.operator, "POST", "/review/{}", json=body | {"by": "x"}) == 200

@@ -71,9 +71,6 @@ class Desk:
     async def report(self, photo_id: str, **body: Any) -> None:
         await self.api.json(f"/photos/{photo_id}/reports", "POST", json=body)
 
-    async def decide(self, photo_id: str, verdict: str, **body: Any) -> None:
-        await self.api.json(f"/review/{photo_id}", "POST", json={"verdict": verdict, **body})
-
     async def status(self, photo_id: str) -> Any:
         return await self.api.json(f"/status/{photo_id}")
 
@@ -148,7 +145,7 @@ async def desk(operator: Caller, page: Page) -> Desk:
     """Each test begins with an empty review queue."""
     desk = Desk(operator, page)
     for item in (await operator.json("/review"))["items"]:
-        await desk.decide(item["id"], "reject")
+        await desk.api.decide(item["id"], "reject")
     return desk
 
 
@@ -200,9 +197,9 @@ async def test_reports_arrive_live_and_a_decision_closes_them(
 
 async def test_several_public_photos_are_cleared_at_once(desk: Desk, page: Page) -> None:
     ids = [await desk.upload(name) for name in ("one.jpg", "two.jpg", "held.jpg")]
-    await desk.decide(ids[0], "reject")
+    await desk.api.decide(ids[0], "reject")
     await desk.report(ids[0], kind="appeal")
-    await desk.decide(ids[0], "approve")
+    await desk.api.decide(ids[0], "approve")
     for photo_id in ids:
         await desk.report(photo_id, reason=REASON, hold=photo_id == ids[2])
     await desk.open("review/several")
@@ -225,7 +222,7 @@ async def test_several_public_photos_are_cleared_at_once(desk: Desk, page: Page)
 
 async def test_appeal_is_decided_without_an_undo_that_publishes(desk: Desk, page: Page) -> None:
     statue = await desk.upload("statue.jpg")
-    await desk.decide(statue, "reject", reason=REASON, statement=STATEMENT)
+    await desk.api.decide(statue, "reject", reason=REASON, statement=STATEMENT)
     await desk.report(statue, kind="appeal", reason="It is a statue")
     await desk.open("review?cause=appeal")
     await expect(page.locator(".why .quote")).to_have_text(["It is a statue", REASON, STATEMENT])
@@ -252,7 +249,7 @@ async def test_appeal_is_decided_without_an_undo_that_publishes(desk: Desk, page
 async def test_approval_has_a_statement_for_the_owner(desk: Desk, page: Page, seen: Seen) -> None:
     owner = await desk.api.token(uuid4().hex)
     bust = await replace(desk, api=owner).upload("bust.jpg")
-    await desk.decide(bust, "reject", statement="It shows nudity.")
+    await desk.api.decide(bust, "reject", statement="It shows nudity.")
     await desk.report(bust, kind="appeal", reason="It is marble")
     await desk.open("review")
     await desk.button("Show the picture").click()
@@ -304,7 +301,7 @@ async def test_undo_is_refused_after_an_appeal_with_a_new_file(desk: Desk, page:
 
 async def test_undo_in_the_log_leaves_an_appeal_open(desk: Desk, page: Page) -> None:
     photo_id = await desk.upload("disputed.jpg")
-    await desk.decide(photo_id, "reject")
+    await desk.api.decide(photo_id, "reject")
     await desk.report(photo_id, kind="appeal")
     await desk.open(f"review/decisions?id={photo_id}")
     await expect(page.locator(".log li")).to_contain_text("waits in Review")
@@ -354,7 +351,7 @@ async def test_false_report_is_dismissed_without_an_approval(
 
 async def test_dismissed_appeal_leaves_the_rejection(desk: Desk, page: Page) -> None:
     photo_id = await desk.upload("hopeless.jpg")
-    await desk.decide(photo_id, "reject")
+    await desk.api.decide(photo_id, "reject")
     await desk.report(photo_id, kind="appeal")
     await desk.open("review")
     await desk.button("Show the picture").click()
@@ -381,7 +378,7 @@ async def test_photo_in_the_trash_is_judged_and_stays_out_of_the_gallery(
     await desk.button("Show the picture").click()
     await desk.look_at("binned-0.jpg")
     await desk.check_view()
-    await desk.decide(dismissed, "dismiss")  # another moderator
+    await desk.api.decide(dismissed, "dismiss")  # another moderator
     await desk.look_at("binned-1.jpg")
     await page.keyboard.type("r1")
     await desk.until_last_event(rejected, "photo.rejected")
@@ -400,7 +397,7 @@ async def test_first_report_is_in_view_with_a_portrait_photo_on_a_phone(
     name = f"portrait-{kind}.jpg"
     photo_id = await desk.upload(name, save(Image.new("RGB", (600, 900), "teal"), "JPEG"))
     if kind == "appeal":
-        await desk.decide(photo_id, "reject")
+        await desk.api.decide(photo_id, "reject")
     await desk.report(photo_id, kind=kind, reason=REASON, hold=kind == "report")
     await desk.open("review")
     await desk.button("Show the picture").click()
@@ -414,7 +411,7 @@ async def test_first_report_is_in_view_with_a_portrait_photo_on_a_phone(
 
 async def test_preserve_says_that_the_file_was_replaced(desk: Desk, page: Page) -> None:
     photo_id = await desk.upload("slipped.jpg")
-    await desk.decide(photo_id, "reject")
+    await desk.api.decide(photo_id, "reject")
     await desk.open(f"review/decisions?id={photo_id}")
     await desk.button("Preserve: slipped.jpg").click()
     await page.get_by_label("Preserve as evidence until").fill(LAST_DAY)
@@ -463,7 +460,7 @@ async def test_options_of_a_rejection_are_in_view_on_a_phone(desk: Desk, page: P
 async def test_report_on_a_similar_photo_links_to_the_rejected_one(desk: Desk, page: Page) -> None:
     rejected = await desk.upload("source.jpg")
     similar = await desk.upload("resized.jpg", new_picture("source.jpg", 600))
-    await desk.decide(rejected, "reject", copies=True)
+    await desk.api.decide(rejected, "reject", copies=True)
     await desk.until_reported(similar)
     await desk.open("review")
     link = page.get_by_role("link", name="Similar to a rejected photo")
@@ -486,7 +483,7 @@ async def test_preserved_photo_keeps_its_owner_and_history_until_it_is_erased(
 ) -> None:
     owner = uuid4().hex
     photo_id = await desk.upload("evidence.jpg", owner=owner)
-    await desk.decide(photo_id, "reject", reason=REASON, preserve_until=LAST_DAY)
+    await desk.api.decide(photo_id, "reject", reason=REASON, preserve_until=LAST_DAY)
     await desk.api.json(f"/photos/{photo_id}?erase=true", "DELETE", 202)
     await desk.open("review/decisions")
     await page.get_by_role("link", name=owner).click()
@@ -596,7 +593,7 @@ async def test_review_says_that_a_reported_file_was_replaced(desk: Desk, page: P
     await desk.client.wait(photo_id)
     await desk.open(f"review/{photo_id}")
     await expect(page.get_by_text("Earlier reports were about another picture.")).to_be_visible()
-    await desk.decide(photo_id, "approve")
+    await desk.api.decide(photo_id, "approve")
 
 
 async def test_decisions_are_searched_revealed_and_preserved(
@@ -605,7 +602,7 @@ async def test_decisions_are_searched_revealed_and_preserved(
     owner = uuid4().hex
     swapped, kept = [await desk.upload(name, owner=owner) for name in ("swapped.jpg", "kept.jpg")]
     for photo_id in (swapped, kept):
-        await desk.decide(photo_id, "reject", reason=REASON, statement=STATEMENT)
+        await desk.api.decide(photo_id, "reject", reason=REASON, statement=STATEMENT)
     await desk.client.replace(swapped, new_picture("harmless", 600), name="swapped.jpg")
     await desk.client.wait(swapped)
     await desk.open("review/decisions")

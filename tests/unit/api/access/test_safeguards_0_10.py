@@ -229,14 +229,9 @@ async def test_empty_name_keeps_the_preset_of_a_photo(world, key, photo, has_rul
 
 
 async def test_replacement_cannot_choose_a_preset(key, photo, has_rule):
-    async def replace(preset):
-        form = aiohttp.FormData({"preset": preset})
-        form.add_field("file", PHOTO, filename="new.jpg")
-        return await key.status(f"/photos/{photo.id}/original", "PUT", data=form)
-
-    assert await replace("document") == (400 if has_rule else 202)
+    assert await key.replace_file(photo.id, PHOTO, preset="document") == (400 if has_rule else 202)
     if has_rule:
-        assert await replace("default") == 202
+        assert await key.replace_file(photo.id, PHOTO, preset="default") == 202
 
 
 async def test_key_publishes_nothing_of_a_banned_owner(key, has_rule):

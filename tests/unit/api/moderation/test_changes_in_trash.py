@@ -2,13 +2,11 @@
 
 import re
 
-import aiohttp
 import pytest
 
 from photo_pipeline.domain.dead_letters.replay import deletion_message_ids
 from photo_pipeline.domain.removal.takedowns import TakedownKind, takedowns_of
 from photo_pipeline.domain.status import EventType
-from support.api import PHOTO
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import make_photo
 
@@ -154,9 +152,7 @@ async def test_job_leaves_the_trash_of_others_alone(site: FakeSite) -> None:
 
 async def interrupt_a_replacement(site: FakeSite) -> None:
     await site.restore(site.owner)
-    form = aiohttp.FormData()
-    form.add_field("file", PHOTO, filename="new.jpg")
-    await site.json("PUT", "/photos/{}/original", 202, data=form)
+    assert await site.replace_file(site.operator) == 202
     await site.delete(site.owner)
 
 

@@ -1,6 +1,5 @@
 """A dismissed report changes nothing, and only an approval or a dismissal ends a hold."""
 
-import aiohttp
 import bson
 import pytest
 
@@ -8,7 +7,6 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.runs.editing import with_edit
 from photo_pipeline.workflows import reporting
-from support.api import PHOTO
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 
 pytestmark = pytest.mark.mongodb
@@ -35,9 +33,7 @@ async def give_verdict(site: FakeSite, verdict: str | None) -> None:
 
 
 async def replace_file(site: FakeSite) -> None:
-    form = aiohttp.FormData()
-    form.add_field("file", PHOTO, filename="new.jpg")
-    await site.json("PUT", "/photos/{}/original", 202, data=form)
+    assert await site.replace_file(site.operator) == 202
     await site.world.run()
 
 

@@ -1,6 +1,5 @@
 """What jobs and moderators see of a ban and of a lost cover, with each value of the safeguards."""
 
-import aiohttp
 import pytest
 from PIL import Image
 
@@ -48,9 +47,8 @@ async def cover(site):
 
 
 async def replace(site, data=None):
-    form = aiohttp.FormData()
-    form.add_field("file", data or save(Image.new("RGB", (16, 16), "red")), filename="new.jpg")
-    status = await site.send(site.operator, "PUT", "/photos/{}/original", data=form)
+    data = data or save(Image.new("RGB", (16, 16), "red"))
+    status = await site.replace_file(site.operator, data)
     await site.world.run()
     return status
 

@@ -1,6 +1,5 @@
 """``/photos/{id}/cover`` adds and removes regions, and no other request uncovers one."""
 
-import aiohttp
 import pytest
 from PIL import Image
 
@@ -92,9 +91,7 @@ async def test_owner_can_only_add_regions(site):
 
 async def test_same_file_does_not_end_a_cover(site):
     async def replace(colour):
-        form = aiohttp.FormData()
-        form.add_field("file", save(Image.new("RGB", (16, 16), colour)), filename="new.jpg")
-        status = await site.send(site.owner, "PUT", "/photos/{}/original", data=form)
+        status = await site.replace_file(site.owner, save(Image.new("RGB", (16, 16), colour)))
         await site.world.run()
         return status, (await site.json("GET", "/status/{}"))["cover"]
 
