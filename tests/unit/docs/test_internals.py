@@ -10,7 +10,13 @@ from support.paths import ROOT
 
 def test_the_files_of_the_architecture_exist() -> None:
     text = page("internals/architecture")
-    headings = ("Reading order", "Pending work", "Source tree", "Where to add what")
+    headings = (
+        "Reading order",
+        "Pending work",
+        "Checks of the storage",
+        "Source tree",
+        "Where to add what",
+    )
     tables = "".join(section(text, heading) for heading in headings)
     names = set(re.findall(r"`((?:[\w-]+/)*(?:[\w-]+/|[\w-]+\.py))`", tables))
     assert len(names) > 30
