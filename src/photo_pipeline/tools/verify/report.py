@@ -5,6 +5,7 @@ from dataclasses import asdict, dataclass, field
 from typing import Any
 
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.text.plurals import counted
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,12 +63,15 @@ class VerificationReport:
     @property
     def summary(self) -> str:
         skipped = ", ".join(f"{count} {status}" for status, count in sorted(self.skipped.items()))
+        photos = counted(self.photos, "photo")
+        renditions = counted(self.renditions, "rendition")
+        unknown = counted(self.unknown, "stored photo")
         parts = [
-            f"{self.photos} photos with {self.renditions} renditions checked",
+            f"{photos} with {renditions} checked",
             f"skipped: {skipped}" if skipped else "",
             f"{self.changed} changed during the check" if self.changed else "",
             f"{self.older} renditions predate a text edit or a stage update" if self.older else "",
-            f"{self.unknown} stored photos without a status document" if self.unknown else "",
-            f"{len(self.violations)} violations",
+            f"{unknown} without a status document" if self.unknown else "",
+            counted(len(self.violations), "violation"),
         ]
         return "; ".join(part for part in parts if part)
