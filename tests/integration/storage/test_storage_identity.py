@@ -123,6 +123,21 @@ async def test_an_older_installation_is_recorded_only_with_its_photos(
         await wrong.raise_if_unconfirmed()
 
 
+async def test_emptied_bucket_is_to_be_refilled(database: Database, tmp_path: Path) -> None:
+    folder = tmp_path / "bucket"
+    await _photo(database, folder)
+    identity = _role(database, folder)
+    identity.url = "s3://photos"
+    await identity.refresh()
+    shutil.rmtree(folder)
+    folder.mkdir()
+
+    mismatch = await identity.find_mismatch()
+
+    assert mismatch.reason.endswith("has none of the latest photos")
+    assert mismatch.remedy.startswith("run `photo-pipeline recover --missing-files`")
+
+
 @pytest.mark.parametrize("with_id", [True, False])
 async def test_copy_of_the_folder_is_accepted(
     database: Database, tmp_path: Path, *, with_id: bool

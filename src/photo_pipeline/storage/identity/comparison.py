@@ -367,6 +367,8 @@ class StorageIdentity:
 
     def _describe_lost(self, record: StorageRecord | None) -> Mismatch:
         reason = f"{self.url} on {self.host} has none of the latest photos"
+        if record and record.url == self.url and not _is_folder(self.url):
+            return Mismatch(reason, self.purpose.if_emptied or self.purpose.remedy)
         if record:
             reason += f"; they are in {_describe(record)}"
         return Mismatch(reason, self.purpose.remedy + self.purpose.if_lost)

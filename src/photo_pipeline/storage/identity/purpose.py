@@ -17,6 +17,7 @@ class Purpose:
     one_per_url: bool  # a new URL starts a new, empty storage with its own record
     remedy: str  # how to correct a wrong storage
     if_lost: str = ""  # more advice, in case the photos are permanently lost
+    if_emptied: str = ""  # replaces both if the right bucket has lost its files
 
 
 PHOTOS: Final = Purpose(
@@ -25,6 +26,8 @@ PHOTOS: Final = Purpose(
     remedy="mount the missing volume, or set PHOTO_STORAGE_URL to the same for all roles",
     if_lost="; to refill it from the backup, run `photo-pipeline recover --missing-files`; "
     "if the photos are lost for good, run `photo-pipeline use-storage`",
+    if_emptied="run `photo-pipeline recover --missing-files`, which refills the bucket from the "
+    "backup; if the photos are lost for good, run `photo-pipeline use-storage`",
 )
 ARCHIVE: Final = Purpose(
     original=archived_original_key,
