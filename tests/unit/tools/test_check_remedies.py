@@ -8,6 +8,7 @@ import pytest
 from pymongo.errors import OperationFailure, WriteError, WTimeoutError
 
 from photo_pipeline.broker.connection import amqp_errors
+from photo_pipeline.broker.inspection import BrokerState
 from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.settings import BrokerSettings, StoreSettings, read_settings
@@ -62,6 +63,18 @@ async def test_silent_rabbitmq_is_to_be_started(monkeypatch: pytest.MonkeyPatch)
     finding = await servers.check_rabbitmq(BrokerSettings())
 
     assert finding.remedy.startswith("start RabbitMQ")
+
+
+async def test_old_rabbitmq_says_how_to_replace_an_embedded_one(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    old_server = BrokerState(version="3.10.8", missing=0)
+    monkeypatch.setattr(servers, "inspect_broker", AsyncMock(return_value=old_server))
+
+    finding = await servers.check_rabbitmq(BrokerSettings())
+
+    assert finding.remedy.startswith("upgrade to 4.2 or newer; with make run")
+    assert "remove the system's package rabbitmq-server" in finding.remedy
 
 
 @pytest.mark.parametrize(

@@ -20,6 +20,13 @@ from photo_pipeline.tools.check.settings_list import hosts_of
 SUPPORTED_RABBITMQ: Final = (4, 2)
 SUPPORTED_MONGODB: Final = (7, 0)
 
+# An embedded server is the system's, if there is one, and a data folder keeps its series.
+_REPLACE_EMBEDDED_RABBITMQ: Final = (
+    "; with make run or --embedded, stop the service, remove the system's package rabbitmq-server, "
+    "and move the folder rabbitmq out of the data folder, which loses dead letters and undelivered "
+    "events, but no photo. The next start then downloads a newer RabbitMQ"
+)
+
 
 class _Remedy(NamedTuple):
     """How to correct an error; *lasting* if waiting does not help."""
@@ -144,7 +151,7 @@ async def check_rabbitmq(settings: BrokerSettings, *, optional: bool = False) ->
     text += "; the roles will declare the queues" if state.missing else "; the queues exist"
     if remedy_by_error:
         return warning(f"{text}; but {error_text}", first_remedy)
-    return _check_version(state.version, SUPPORTED_RABBITMQ, text)
+    return _check_version(state.version, SUPPORTED_RABBITMQ, text, _REPLACE_EMBEDDED_RABBITMQ)
 
 
 async def check_mongodb(settings: StoreSettings) -> Finding:
@@ -175,10 +182,10 @@ async def check_mongodb(settings: StoreSettings) -> Finding:
     return _check_version(state.version, SUPPORTED_MONGODB, text)
 
 
-def _check_version(version: str, supported: tuple[int, int], text: str) -> Finding:
+def _check_version(version: str, supported: tuple[int, int], text: str, how: str = "") -> Finding:
     numbers = re.match(r"(?P<major>\d+)\.(?P<minor>\d+)", version)
     if numbers and (int(numbers["major"]), int(numbers["minor"])) < supported:
         major, minor = supported
-        remedy = f"upgrade to {major}.{minor} or newer"
+        remedy = f"upgrade to {major}.{minor} or newer{how}"
         return warning(f"{text}; this version is no longer supported", remedy)
     return ok(text)
