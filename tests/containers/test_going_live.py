@@ -36,7 +36,9 @@ from support.waiting import until
 PAGE = page("start/going-live")
 INSTALL, LOCAL, GO_PUBLIC, LOOK, UP, OTHER_COMMANDS, REHEARSE, RESTORE, PUBLISH = blocks("sh", PAGE)
 (IMPORT,) = re.findall(r".* submit .*", OTHER_COMMANDS)
-NEW_ARCHIVE, FILL_ARCHIVE = re.findall(r"`(PHOTO_ARCHIVE_URL=.*?|\S+ archive --missing)`", PAGE)
+NEW_ARCHIVE, FILL_ARCHIVE = re.findall(
+    r"`(PHOTO_ARCHIVE_URL=.*?|\S+ archive --missing)`", page("operations/containers")
+)
 
 _, REPOSITORY, PUBLIC = blocks("ini", PAGE)
 (RESTORE_VOLUMES,) = re.findall(r"`(\S+ recover --from-backup latest)`", PAGE)
