@@ -9,6 +9,7 @@ the first machine's image instead of building its own.
 
 import asyncio
 import os
+import re
 import shutil
 import time
 from collections import Counter
@@ -50,8 +51,10 @@ from support.waiting import until
 
 GROWING = blocks("sh", page("operations/growing"))
 LOOK, MORE_WORKERS, EACH_STAGE, MOVE, DELETE_OLD, ADD_MACHINE, _ = GROWING
-UPGRADE, _ = blocks("sh", section(page("operations/upgrade"), "From 0.9.0"))
+UPGRADE, *_ = blocks("sh", section(page("operations/upgrade"), "Upgrade with a pause"))
 ROLL_BACK = blocks("sh", section(page("operations/upgrade"), "Roll back"))
+(COPY_BUCKET,) = re.findall(r"^BACKUP_PHOTOS=/.*", page("operations/growing"), re.MULTILINE)
+(DELETE_COPY,) = (each for each in blocks("sh", page("operations/backup")) if "-delete" in each)
 OWN_CHECK = page("guides/own-check")
 IMAGE = "$(docker compose --file deploy/base/image.yml config --images)"
 PATIENCE_S = 600
@@ -199,9 +202,19 @@ async def add_own_check(machine: Machine) -> None:
     (machine.checkout / "site/presets.toml").write_text(preset)
 
 
+async def bucket_copy(machine: Machine) -> str:
+    """Return the paths of the files in the backup's copy of the bucket."""
+    folder = COPY_BUCKET.partition("=")[2]
+    find = f"docker compose run --rm -T --no-deps --entrypoint find backup {folder} -type f"
+    return await machine.shell(find)
+
+
 async def roll_back(site: Site) -> None:
     machine = site.first
-    await machine.shell("sed -i '/^PHOTO_SAFEGUARDS=/s/=.*/=0.9/' site/settings.env")
+    await machine.shell("sed -i /^BACKUP_PHOTOS=/d site/backup.env")
+    await machine.shell("./photo-pipeline up")
+    await machine.shell(DELETE_COPY)
+    assert await bucket_copy(machine) == ""
     for commands in ROLL_BACK:
         await machine.shell(commands)
     assert "nightly" in await machine.running_services()
@@ -246,8 +259,10 @@ async def grow(site: Site, second: Machine, host: Host) -> None:
     async with site.step("more workers"):
         await first.shell(MORE_WORKERS)
     async with site.step("bucket"):
+        await first.shell(f"echo {COPY_BUCKET} >>site/backup.env")
         await first.shell(MOVE, *CREDENTIALS.values())
         await first.shell(DELETE_OLD)
+    assert site.accepted[0] in await bucket_copy(first)
     async with site.step("second machine"):
         await add_machine(first, second)
     worker = (await second.shell("docker compose exec -T api hostname")).strip()

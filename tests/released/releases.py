@@ -15,7 +15,7 @@ from released.pin import pinned_commits, unpack
 FOLDER = Path(__file__).parent
 RELEASES = tuple(FOLDER / name for name in pinned_commits())
 """The oldest first."""
-ROLLBACK_RELEASE = "2b10db9"
+ROLLBACK_RELEASE = "50d6067"
 """The release to which "Roll back" on the upgrade page leads."""
 
 NEEDS = dict.fromkeys(("68c151b", "4a95f8c", "69338d9", "4f10142"), "cykooz_resizer")

@@ -16,7 +16,6 @@ from support.deployment.recorded_clone import RecordedClone
 KEPT = ("command", "volumes", "ports", "mem_limit", "networks")
 SERVERS = ("rabbitmq", "mongo")
 BUCKET_COPY = "bucket-copy"
-OF_THE_RELEASE = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"  # no site can set it
 
 
 def with_tools(clone: RecordedClone) -> dict[str, Any]:
@@ -34,7 +33,7 @@ def without_bucket_copy(config: dict[str, Any]) -> dict[str, Any]:
 
 def values(service: dict[str, Any]) -> dict[str, str]:
     variables = service.get("environment", {}).items()
-    return {name: value for name, value in variables if value and name != OF_THE_RELEASE}
+    return {name: value for name, value in variables if value}
 
 
 @pytest.mark.parametrize(

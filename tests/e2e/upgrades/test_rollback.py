@@ -31,19 +31,17 @@ from support.servers.processes import Fleet, RoleProcess, Space
 from support.snapshots import Server
 from support.waiting import until
 
-ROWS = [
-    "`PHOTO_SAFEGUARDS=0.10`",
-    "`detect.rule_thresholds`",
-    "a line that declines a shared rule or logo",
-]
+ROWS = ["`resize.sharpen`", "a folder in `BACKUP_PHOTOS`"]
+"""``test_growing.py`` follows the second row. ``test_lost_bucket.py`` restores such a snapshot."""
 SHARED_LINES = '["*"]\ngate = "hold"\nresize.sizes = [320]\nwatermark = false\n'
 RULE = 'detect.rules.weapon = ["a gun"]\n'
 DOCUMENT = '[document]\nserve = "signed"\n'
 UNGATED = '[ungated]\ngate = "off"\n'
 DECLINE = "detect.rules.weapon = false\n"
 THRESHOLD = "detect.rule_thresholds.weapon = 0.5\n"
-PRESETS = SHARED_LINES + RULE + THRESHOLD + DOCUMENT + DECLINE + UNGATED + DECLINE
-RELEASED_PRESETS = f"{SHARED_LINES}[default]\n{RULE}detect.min_rule = 0.5\n{DOCUMENT}{UNGATED}"
+SHARPEN = "resize.sharpen = 0.5\n"
+PRESETS = SHARED_LINES + SHARPEN + RULE + THRESHOLD + DOCUMENT + DECLINE + UNGATED + DECLINE
+RELEASED_PRESETS = PRESETS.replace(SHARPEN, "")
 PICTURES = ("original", "320")
 BLUE = save(Image.new("RGB", (640, 480), "blue"), "JPEG")
 REGIONS = [[0.25, 0.25, 0.5, 0.25]]
@@ -75,12 +73,8 @@ class Site:
     def caller(self, secret: str) -> Caller:
         return replace(self.photos.api, secret=secret)
 
-    def configure(self, *, safeguards: str, presets: str) -> None:
+    def write_presets(self, presets: str) -> None:
         (self.server.folder / "site/presets.toml").write_text(presets)
-        path = self.server.folder / "site/settings.env"
-        text, count = re.subn(r"(?<=\bPHOTO_SAFEGUARDS=)\S+", safeguards, path.read_text())
-        assert count == 1
-        path.write_text(text)
 
     async def upload(self, name: str, data: bytes, **fields: str) -> dict[str, Any]:
         status, body = await self.photos.api.upload(data, **fields)
@@ -189,21 +183,26 @@ def test_every_row_of_the_page_is_followed() -> None:
 
 
 @pytest.mark.long
-async def test_owner_edits_a_once_sharpened_photo_after_the_return_to_0_10(site: Site) -> None:
-    site.configure(safeguards="0.10", presets=f"{SHARED_LINES}resize.sharpen = 0.5\n")
+async def test_owner_edits_once_sharpened_photos_after_the_rollback(site: Site) -> None:
+    site.write_presets(SHARED_LINES + SHARPEN)
     await site.deploy(ROOT / "src")
-    await site.upload("sharpened", BLUE, owner="ada")
+    for name in ("sharpened", "trashed"):
+        await site.upload(name, BLUE, owner="ada")
+    await site.photos.remove("/photos/{trashed}")
 
-    site.configure(safeguards="0.10", presets=SHARED_LINES)
+    site.write_presets(SHARED_LINES)
     await site.deploy(ROOT / "src")
     await site.run_job("reprocess", outdated="true")
     await site.photos.status("sharpened")
-    await site.deploy(source_of("50d6067", site.server.folder / "released"))
+    await site.deploy(source_of(ROLLBACK_RELEASE, site.server.folder / "released"))
 
+    await site.photos.restore("trashed")
+    await site.photos.status("trashed")
     owner = await site.caller(site.keys["website"]).token("ada", scopes=["read", "edit"])
-    await owner.json(f"/photos/{site.photos.ids['sharpened']}", "PATCH", json={"edit": FLIP})
-    assert (await site.photos.status("sharpened"))["status"] == "done"
-    assert (await site.public_pictures()).keys() == {"sharpened"}
+    for name, photo_id in site.photos.ids.items():
+        await owner.json(f"/photos/{photo_id}", "PATCH", json={"edit": FLIP})
+        assert (await site.photos.status(name))["status"] == "done", name
+    assert (await site.public_pictures()).keys() == {"sharpened", "trashed"}
 
 
 @pytest.mark.long
@@ -212,14 +211,15 @@ async def test_rollback_loses_and_publishes_nothing(site: Site) -> None:
     await site.deploy(ROOT / "src")
     ban = await use_new_features(site)
     token = await site.caller(site.keys["website"]).token("ada", preset="document")
-    before = await site.public_pictures()
-    assert before.keys() == {"public", "covered"}
+    assert (await site.public_pictures()).keys() == {"public", "covered"}
 
-    site.configure(safeguards="0.9", presets=RELEASED_PRESETS)
+    site.write_presets(RELEASED_PRESETS)
     await site.deploy(ROOT / "src")
     await site.run_job("reprocess", outdated="true")
     for name in site.photos.ids.keys() - {"trashed", "trashed draft"}:
         await site.photos.status(name)
+    before = await site.public_pictures()
+    assert before.keys() == {"public", "covered"}
     await site.server.run("backup")
     await site.deploy(released)
     await site.run_command(released, "backup")
@@ -234,7 +234,7 @@ async def test_rollback_loses_and_publishes_nothing(site: Site) -> None:
     assert after.keys() == {"new", "banned", "trashed", "covered"}
     assert await site.in_review() == {"held", "new animation", *UNCOVERED}
 
-    site.configure(safeguards="0.10", presets=PRESETS)
+    site.write_presets(PRESETS)
     await site.deploy(ROOT / "src")
     assert await site.public_pictures() == after
     await site.photos.change("public", private=False)
