@@ -76,6 +76,16 @@ def test_only_the_operator_publishes_a_restored_site(cluster: Installation) -> N
     assert is_published(cluster)
 
 
+def test_unpublished_site_has_no_ingress(cluster: Installation) -> None:
+    overlay = cluster.folder / "my-photos/kustomization.yaml"
+    without_patches = overlay.read_text().partition("patches:")[0]
+    overlay.write_text(without_patches.replace("overlays/single-node", "base"))
+    assert restore(cluster, 0).returncode == 0
+    assert not cluster.get("ingresses")
+    cluster.run("kubectl apply -k my-photos")
+    assert cluster.get("ingresses")
+
+
 def test_overlay_for_another_namespace_changes_nothing_there(cluster: Installation) -> None:
     cluster.run("kubectl apply -k my-photos")
     assert cluster.attempt("STATUS=0 deploy/restore-site -n default my-photos").returncode != 0
