@@ -9,6 +9,7 @@ from support.deployment.cluster_site import ClusterSite, Provider
 from support.deployment.installation import SLOW_S, new_installation
 from support.deployment.photos import COFFEE, ROCKET, assert_whole, status_of, upload
 from support.servers.compose_stack import show
+from support.waiting import until
 
 ROLES = "deployments --selector app.kubernetes.io/name=photo-pipeline"
 
@@ -19,7 +20,7 @@ def old(tmp_path_factory: pytest.TempPathFactory, provider: Provider) -> Iterato
         site = ClusterSite(cluster, provider, "in-a-bucket", in_bucket=True)
         output = site.install()
         show(output)
-        assert "warning" not in output
+        assert " 0 with a warning, 0 failed" in output
         yield site
 
 
@@ -71,10 +72,12 @@ async def test_restore_has_the_later_changes_and_supersedes_the_old_site(
         show(cluster.run_job("verify"))
 
         old.cluster.run("kubectl apply -k my-photos")
-        running = "--for=jsonpath={.status.phase}=Running"
-        api = "pods --selector app.kubernetes.io/component=api"
-        old.cluster.kubectl(f"wait --for=create {api} --timeout={SLOW_S}s")
-        old.cluster.kubectl(f"wait {running} {api} --timeout={SLOW_S}s")
+
+        def has_noticed() -> bool:
+            log = old.cluster.attempt(f"kubectl -n {old.cluster.namespace} logs deploy/api").stdout
+            return "the site has moved" in log
+
+        await until(has_noticed, within_s=SLOW_S, interval_s=2)
         async with old.cluster.api(probe="/healthz") as http:
             await upload(http, ROCKET, 503)
             assert await status_of(http, f"/photos/{hidden}/320", "") == 503

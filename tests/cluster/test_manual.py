@@ -38,7 +38,7 @@ from support.waiting import until
 
 OWN_PRESETS = """
 [branded]
-watermark.logo = "logo.png"
+watermark.image_file = "logo.png"
 watermark.unmarked = "served"
 
 [doubting]
@@ -216,8 +216,8 @@ async def test_presets_and_keys_change_without_a_restart(site: ClusterSite) -> N
 async def test_doubtful_photo_is_held(site: ClusterSite, coffee: str) -> None:
     async with site.cluster.api(site.keys["website"]) as http:
         photo = await finished(http, await upload(http, ROCKET, preset="doubting"))
-        assert (photo["status"], photo["public"]) == ("held", False)
-        assert await status_of(http, f"/photos/{photo['id']}/320", "") in {401, 403, 404}
+        assert (photo["moderation"]["verdict"], photo["public"]) == ("review", False)
+        assert await status_of(http, f"/photos/{photo['id']}/320", "") == 403
         assert await status_of(http, f"/photos/{coffee}/320", "") == 200
 
 
@@ -332,7 +332,7 @@ async def test_lost_cluster_is_restored_from_the_nightly_backup(
     cluster = site.cluster
     heartbeats = site.provider.heartbeats(site.name)
     async with cluster.api() as http:
-        done = await get_json(http, "/photos", status="done", limit="200")
+        public = await get_json(http, "/photos", public="true", limit="200")
     with _under_load(cluster, coffee) as report:
         await _back_up_on_schedule(site)
     assert not report["failures"]
@@ -361,11 +361,14 @@ async def test_lost_cluster_is_restored_from_the_nightly_backup(
         uploads = [each for each in report["accepted"] if await _exists(http, site, each)]
         show(f"the snapshot has {len(uploads)} of {len(report['accepted'])} concurrent uploads")
         assert uploads
-        await assert_whole(http, [*(each["id"] for each in done["items"]), *uploads])
+        await assert_whole(http, [*(each["id"] for each in public["items"]), *uploads])
         await assert_found(http, "a cup of coffee", coffee)
         assert await status_of(http, "/photos", site.keys["shop"]) == 200
         for revoked in (site.keys["moderator"], lost_console_key):
             assert await status_of(http, "/photos", revoked) == 401
+    (refill,) = re.findall(r"`(deploy/run-job .* archive --missing)`", MANUAL)
+    show(cluster.run(cluster.localize(refill)))
+    assert coffee in cluster.kubectl("exec deploy/archive -- find /var/lib/photo-pipeline/archive")
     show(cluster.run_job("verify"))
     _assert_no_warning(cluster)
 

@@ -106,7 +106,8 @@ async def test_new_manifests_keep_settings_key_and_presets(
 
 
 def test_check_reports_the_trash_of_the_api(cluster: Installation) -> None:
-    assert re.search(r"PHOTO_TRASH_S +604800", cluster.run_job("check"))
+    settings = json.loads(cluster.run_job("check --json"))["settings"]
+    assert settings["PHOTO_TRASH_S"]["value"] == "604800"
 
 
 async def test_restore_repairs_lost_data_and_keeps_takedowns(
@@ -187,6 +188,7 @@ async def test_adopted_folder_keeps_the_keys_and_survives_a_rollback(
         assert "own" in json.dumps(await get_json(http, "/presets"))
 
     site.cluster = _previous(site.cluster)
+    site.cluster.check_out()
     site.write_overlay()
     _keep_storage_class(site)
     cluster.run(site.cluster.commands("Upgrade and rollback"))

@@ -152,10 +152,11 @@ class ClusterSite:
         self.cluster.run("\n".join(needed))
 
     def start(self) -> str:
-        return self.cluster.run(self.cluster.commands("Install", START))
+        """Return what the first backup and the check print."""
+        output = self.cluster.run(self.cluster.commands("Install", START))
+        return output.rpartition("condition met\n")[2]
 
     def install(self) -> str:
-        """Return what the first backup and the check print."""
         self.cluster.check_out()
         self.write_overlay()
         self.write_folder()

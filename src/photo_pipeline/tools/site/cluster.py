@@ -83,6 +83,6 @@ async def _recover_without_lost_archive(settings: Settings) -> int:
     if url and await accept_storage(url, ARCHIVE, settings.store):
         note(
             f"warning: the archive {url} lacks the photos, so it starts empty. When the site runs, "
-            "fill it with the command archive --missing"
+            "refill it with: deploy/run-job -n NAMESPACE archive --missing"
         )
     return await recover(settings, preset=None, from_backup=True)
