@@ -10,6 +10,7 @@ import aiohttp
 import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestServer
+from structlog.testing import capture_logs
 
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import Scope
@@ -97,6 +98,7 @@ async def test_another_caller_passes_a_crowd(crowd) -> None:
 @dataclass
 class Site:
     app: web.Application
+    server: TestServer
     operator: Caller
     ada: Caller
     photo: PhotoLifecycle
@@ -156,7 +158,7 @@ async def site(world: World, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[S
         operator = Caller(http, str(server.make_url("")), OPERATOR)
         ada = await operator.token("ada")
         turns.clear()
-        yield Site(app, operator, ada, photo, stack, arrived, turns)
+        yield Site(app, server, operator, ada, photo, stack, arrived, turns)
 
 
 @pytest.mark.mongodb
@@ -214,6 +216,27 @@ async def test_client_that_has_left_is_skipped(site: Site) -> None:
     site.free_a_turn()
     assert (await stream).status == 200
     assert site.turns == [OPERATOR]
+
+
+@pytest.mark.mongodb
+async def test_client_that_leaves_during_its_turn_is_no_error(site: Site, monkeypatch) -> None:
+    site.server.runner.server.handler_cancellation = False  # as in production
+    photos = site.app[SERVICES].stores.photos
+    get = photos.get
+    is_reading = asyncio.Event()
+
+    async def get_after_disconnect(photo_id: str) -> Photo:
+        is_reading.set()
+        await until(lambda: site.arrived[-1].transport is None)
+        return await get(photo_id)
+
+    monkeypatch.setattr(photos, "get", get_after_disconnect)
+    with capture_logs() as logs:
+        stream = await site.listen(site.operator, "/events/{id}")
+        await is_reading.wait()
+        stream.cancel()
+        await until(site.is_idle)
+    assert [line for line in logs if line["log_level"] == "error"] == []
 
 
 @pytest.mark.mongodb

@@ -77,6 +77,8 @@ async def stream_events(request: web.Request) -> web.StreamResponse:
             check_since(photo, since)
             if since == photo.revision and photo.status in TERMINAL:
                 return web.Response(status=204)
+        if request.transport is None:  # aiohttp-sse asserts that the client is still connected
+            raise ConnectionResetError
         frames = stream_photo(
             photos, inbox, photo_id, since, ended, public_url=public_url_for(request), loaded=photo
         )
