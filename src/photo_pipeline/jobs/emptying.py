@@ -3,18 +3,27 @@
 import asyncio
 from dataclasses import dataclass, field
 
+import structlog
+
 from photo_pipeline.domain.claims import JobRef
 from photo_pipeline.domain.photo import Photo, Removal
 from photo_pipeline.domain.removal.takedowns import emptying_of
 from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, PhotoResult, Result, StoredJob
-from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WrongStorageError
+from photo_pipeline.errors import (
+    BlobUnavailableError,
+    StorageDownError,
+    StorageFullError,
+    WrongStorageError,
+)
 from photo_pipeline.jobs.actions import DONE, PRESERVED, SKIPPED
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.storage.stores import Stores
+from photo_pipeline.storage.takedown_files import write_takedown
 from photo_pipeline.workflows.emptying import end_time_in_trash
 from photo_pipeline.workflows.file_removal import remove_deleted
-from photo_pipeline.workflows.takedowns import try_to_record
+
+log = structlog.get_logger()
 
 
 @dataclass(frozen=True, slots=True)
@@ -72,10 +81,17 @@ class EmptyTrash:
         if photo.removal is Removal.RETAINED:
             if photo.preserve_until is None:
                 return None  # its preservation has just ended
-            await try_to_record([emptying_of(photo)], self.blobs)
+            await self._record_emptying(photo)
             return PRESERVED
         if tombstone.removal is Removal.GONE:  # an erasure or ``reconcile`` was faster
             why_kept = await remove_deleted(photo, photos, self.blobs)
         if why_kept:
             return PhotoResult(Result.FAILED, f"the photo storage keeps versions: {why_kept}")
         return DONE
+
+    async def _record_emptying(self, preserved: Photo) -> None:
+        """Write the record without a time limit, because ``reconcile`` never writes it later."""
+        try:
+            await write_takedown(emptying_of(preserved), self.blobs)
+        except StorageFullError as error:
+            log.warning("takedown.not_recorded", error=str(error))

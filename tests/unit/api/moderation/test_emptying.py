@@ -1,5 +1,6 @@
 """The job ``empty_trash`` removes what it has selected, and nothing else."""
 
+import asyncio
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from typing import Any
@@ -10,7 +11,7 @@ import pytest
 from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.photo import CLOSED, ErasureScope, Photo, Removal, utc_now
 from photo_pipeline.errors import BlobUnavailableError, StorageFullError
-from photo_pipeline.workflows import emptying
+from photo_pipeline.workflows import emptying, takedowns
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.waiting import until
 
@@ -125,6 +126,34 @@ async def test_preserved_files_stay(site: FakeSite, monkeypatch: pytest.MonkeyPa
     assert (job["done"], job["skipped"], job["preserved"]) == (0, 1, 1)
     assert await site.send(site.operator, "GET", "/review/{}/original") == 200
     assert await site.restore(site.operator) == 410
+
+
+async def test_preserved_photo_gets_its_record_from_a_slow_storage(
+    site: FakeSite, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await site.report(preserve_until=TOMORROW)
+    write = site.world.blobs.write
+
+    async def write_slowly(key: str, data: bytes) -> None:
+        await asyncio.sleep(0.01)
+        await write(key, data)
+
+    monkeypatch.setattr(site.world.blobs, "write", write_slowly)
+    monkeypatch.setattr(takedowns, "MAX_WAIT_S", 0)
+
+    assert (await site.run_job("empty_trash", {}))["preserved"] == 1
+    assert has_record(site)
+
+
+async def test_full_disk_fails_no_preserved_photo(
+    site: FakeSite, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await site.report(preserve_until=TOMORROW)
+    monkeypatch.setattr(site.world.blobs, "write", AsyncMock(side_effect=StorageFullError("full")))
+
+    job = await site.run_job("empty_trash", {})
+
+    assert (job["failed"], job["preserved"]) == (0, 1)
 
 
 async def test_deferred_erasure_is_started(site: FakeSite, monkeypatch: pytest.MonkeyPatch) -> None:
