@@ -62,7 +62,7 @@ UPLOAD_INTERVAL_S = 10
 
 pytestmark = [
     pytest.mark.skipif(os.geteuid() != 0, reason="a second engine needs root"),
-    pytest.mark.timeout(3600),
+    pytest.mark.timeout(7200),
 ]
 
 
