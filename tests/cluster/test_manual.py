@@ -235,7 +235,7 @@ async def test_broken_presets_stop_no_running_pod(site: ClusterSite) -> None:
     await until(has_noticed, within_s=SLOW_S, interval_s=2)
     async with cluster.api() as http:
         await assert_whole(http, [await upload(http, ROCKET, preset="branded")])
-    result = cluster.attempt(f"deploy/run-job -n {cluster.namespace} check --brief")
+    result = cluster.attempt(cluster.commands("Change"))
     assert result.returncode == 1
     assert "presets.toml" in result.stdout
     assert _starts(cluster) == containers

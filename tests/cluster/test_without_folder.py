@@ -191,7 +191,10 @@ async def test_adopted_folder_keeps_the_keys_and_survives_a_rollback(
     site.cluster.check_out()
     site.write_overlay()
     _keep_storage_class(site)
-    cluster.run(site.cluster.commands("Upgrade and rollback"))
+    (pause,) = re.findall(r"`(kubectl .* delete deployment .*)`", MANUAL)
+    cluster.run(cluster.localize(pause))
+    cluster.run("kubectl apply -k my-photos")
+    cluster.wait_until_ready()
     show(cluster.run_job("backup"))
     async with cluster.api(admin) as http:
         await assert_whole(http, [coffee, await upload(http, ROCKET)])

@@ -11,7 +11,7 @@ spec:
         - name: photo-pipeline
           # The last entry takes precedence, so your own settings override photo-trash and photo-turns.
           envFrom:
-            # Only a new installation creates these two: docs/start/install.md#what-each-way-to-start-gives-you.
+            # Only a cluster without the component site has these two: docs/operations/kubernetes.md#a-cluster-without-a-folder.
             - configMapRef: {name: photo-trash, optional: true}
             - configMapRef: {name: photo-turns, optional: true}
             - configMapRef: {name: photo-pipeline}

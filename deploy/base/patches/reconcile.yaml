@@ -7,7 +7,7 @@ spec:
     spec:
       containers:
         - name: photo-pipeline
-          # As for the API: docs/start/install.md#what-each-way-to-start-gives-you.
+          # As in api.yaml.
           envFrom:
             - configMapRef: {name: photo-turns, optional: true}
             - configMapRef: {name: photo-pipeline}

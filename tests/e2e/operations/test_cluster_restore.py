@@ -67,7 +67,7 @@ def test_only_the_operator_publishes_a_restored_site(cluster: Installation) -> N
     assert "read the problems above" in with_problems.stderr
     assert "Publish the site" in with_problems.stdout
     assert cluster.get(ROLE_DEPLOYMENTS)
-    cluster.run(cluster.commands("Change"))
+    cluster.run(cluster.commands("Change").splitlines()[0])
     assert not is_published(cluster)
 
     cluster.run(cluster.commands("Restore", 1).splitlines()[0])

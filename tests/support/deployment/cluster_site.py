@@ -164,7 +164,7 @@ class ClusterSite:
         return self.start()
 
     def apply_folder(self) -> None:
-        self.cluster.run(self.cluster.commands("Change"))
+        self.cluster.run(self.cluster.commands("Change").splitlines()[0])
 
     def restore_commands(self, lost: "ClusterSite") -> str:
         """Keep only the backup.env of *lost*, and return the commands that restore that site."""
