@@ -19,6 +19,7 @@ from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.errors import InvalidRequestError, StoreUnavailableError
 from photo_pipeline.migrations.search_keys import reindex_task
+from photo_pipeline.settings import read_settings
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
@@ -65,7 +66,9 @@ class Library:
 
     @property
     def services(self) -> Services:
-        return cast("Services", SimpleNamespace(stores=self, plans=PLANS))
+        return cast(
+            "Services", SimpleNamespace(stores=self, plans=PLANS, settings=read_settings({}))
+        )
 
     async def add(self, name: str, **fields: Any) -> Photo:
         photo = make_photo(**{"filename": name, "preset": PLANS.presets.named("default"), **fields})

@@ -12,6 +12,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.removal.trash import new_trash
+from photo_pipeline.settings import read_settings
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import mark_deleted
@@ -27,7 +28,10 @@ async def test_deletion_ignores_detail_tags(database: Database) -> None:
     photos = MongoPhotos(database)
     await photos.ensure_indexes()
     stores = SimpleNamespace(photos=photos)
-    services = cast("Services", SimpleNamespace(stores=stores, all_stores=stores, plans=PLANS))
+    services = cast(
+        "Services",
+        SimpleNamespace(stores=stores, all_stores=stores, plans=PLANS, settings=read_settings({})),
+    )
     names_by_id = {}
     for name, photo in tagged_photos().items():
         await photos.insert(photo)

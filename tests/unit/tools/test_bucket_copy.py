@@ -431,7 +431,7 @@ async def test_superseded_server_makes_no_snapshot_that_is_latest(site, own, mak
         await site.back_up()
 
     assert (photo.original in site.newest) is makes_snapshot
-    assert restore._choose(await site.repository.snapshots(), "latest") == later
+    assert restore.choose_snapshot(await site.repository.snapshots(), "latest") == later
     assert "backup --take-over" in await site.warning()
     site.heartbeat.assert_not_awaited()
     site.repository.forget.assert_not_awaited()
