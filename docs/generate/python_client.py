@@ -82,9 +82,9 @@ if __name__ == "__main__":
     print(add_photo("samples/cat-small.jpg", "ada"))
 ```
 
-Start the service with `make run`, and run `.venv/bin/python photo_service.py` in the clone's folder. If the
-service has [keys](access.md#api-keys), set `PHOTO_API_KEY` to one with the scopes `upload` and
-`read`. Put one of the URLs into an `<img>`, or use the
+Start the service with `make run`, and run `.venv/bin/python photo_service.py` in the clone's
+folder. If the service has [keys](access.md#api-keys), set `PHOTO_API_KEY` to one with the scopes
+`upload` and `read`. Put one of the URLs into an `<img>`, or use the
 [template for responsive images](../guides/responsive-images.md#use-the-picture-element-for-crops).
 `urljoin` is needed because the URLs are paths, unless the service has `PHOTO_PUBLIC_URL`.
 
