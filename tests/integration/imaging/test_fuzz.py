@@ -5,6 +5,7 @@ import random
 import tempfile
 from collections import Counter
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import psutil
@@ -155,13 +156,11 @@ async def test_photo_reuses_the_memory_of_the_previous_one() -> None:
 
 
 def children() -> list[psutil.Process]:
-    """Return the sandboxes of this process."""
-    found = psutil.Process().children(recursive=True)
-    return sorted(
-        (
-            child
-            for child in found
-            if "photo_pipeline.worker.sandbox.child" in " ".join(child.cmdline())
-        ),
-        key=lambda child: child.pid,
-    )
+    """Return the living sandboxes of this process."""
+    found = []
+    for child in psutil.Process().children():
+        # The servers of earlier tests are children too, and any child may end at this moment.
+        with suppress(psutil.NoSuchProcess):
+            if "photo_pipeline.worker.sandbox.child" in child.cmdline():
+                found.append(child)
+    return sorted(found, key=lambda child: child.pid)
