@@ -22,7 +22,6 @@ from photo_pipeline.tools.site.env_file import EnvFile
 from support.deployment.cluster_site import ClusterSite, Provider
 from support.deployment.installation import MANUAL, SLOW_S, Installation, new_installation
 from support.deployment.photos import (
-    COFFEE,
     ROCKET,
     assert_found,
     assert_whole,
@@ -59,15 +58,6 @@ def site(tmp_path_factory: pytest.TempPathFactory, provider: Provider) -> Iterat
 @pytest.fixture(scope="module")
 def cluster(site: ClusterSite) -> Installation:
     return site.cluster
-
-
-@pytest.fixture(scope="module")
-async def coffee(cluster: Installation) -> str:
-    """Return the id of a photo that every later step must keep."""
-    async with cluster.api() as http:
-        photo_id = await upload(http, COFFEE)
-        await assert_whole(http, [photo_id])
-    return photo_id
 
 
 @contextmanager

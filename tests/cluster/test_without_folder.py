@@ -25,7 +25,6 @@ from support.deployment.installation import (
     released_manual,
 )
 from support.deployment.photos import (
-    COFFEE,
     ROCKET,
     assert_found,
     assert_whole,
@@ -71,14 +70,6 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Installation]:
         cluster.run(cluster.commands("Your own overlay"))
         cluster.wait_until_ready()
         yield cluster
-
-
-@pytest.fixture(scope="module")
-async def coffee(cluster: Installation) -> str:
-    async with cluster.api() as http:
-        photo_id = await upload(http, COFFEE)
-        await assert_whole(http, [photo_id])
-    return photo_id
 
 
 def _settings_of(cluster: Installation, role: str) -> set[str]:

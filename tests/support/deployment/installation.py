@@ -148,12 +148,12 @@ class Installation:
 
     @asynccontextmanager
     async def api(
-        self, key: str | None = None, *, service: str = "api", probe: str = "/readyz"
+        self, key: str | None = None, *, probe: str = "/readyz"
     ) -> AsyncIterator[aiohttp.ClientSession]:
         """Forward a port as the manual does, and yield a client for it once *probe* succeeds."""
         (port,) = free_ports(1)
         (forward,) = re.findall(r"kubectl .* port-forward .*", self.localize(MANUAL))
-        forward = forward.replace("service/api 8000", f"service/{service} {port}")
+        forward = forward.replace("service/api 8000", f"service/api {port}")
         headers = {"Authorization": f"Bearer {key or self.api_key()}"}
         process = await asyncio.create_subprocess_shell(
             forward, stdout=subprocess.DEVNULL, start_new_session=True

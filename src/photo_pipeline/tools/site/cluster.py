@@ -78,7 +78,7 @@ async def _wait_for_mongodb(mongo_url: str) -> None:
 
 
 async def _recover_without_lost_archive(settings: Settings) -> int:
-    """Run ``recover``, but first begin a new archive if the restored database's one is lost."""
+    """Run ``recover``. If the archive is lost, first accept an empty one in its place."""
     url = settings.archive.archive_url
     if url and await accept_storage(url, ARCHIVE, settings.store):
         note(
