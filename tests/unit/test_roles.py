@@ -91,6 +91,28 @@ def test_a_worker_does_not_load_the_api() -> None:
     assert "photo_pipeline.api" not in result.stdout
 
 
+IMPORTS_AT_CONNECTION = """
+import asyncio, sys
+from photo_pipeline import roles
+from photo_pipeline.settings import read_settings
+
+def open_resources(*_):
+    print(*sys.modules)
+    sys.exit()
+
+roles.open_resources = open_resources
+asyncio.run(roles.run_roles(roles.ROLES, read_settings({}), asyncio.Event()))
+"""
+
+
+@pytest.mark.slow
+def test_roles_are_imported_before_the_time_limit_of_a_connection_begins() -> None:
+    modules = subprocess.check_output([sys.executable, "-c", IMPORTS_AT_CONNECTION], text=True)
+
+    parts = ("api", "consumers", "reconcile", "search", "subscribers")
+    assert {f"photo_pipeline.roles.{part}" for part in parts} <= set(modules.split())
+
+
 @pytest.mark.slow
 def test_help_loads_only_the_command_line() -> None:
     program = "import sys, photo_pipeline.cli.commands; print(*sys.modules)"

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import AbstractAsyncContextManager
+from functools import partial
 from typing import Final
 
 import structlog
@@ -28,6 +29,7 @@ ROLES: Final = ("api", *PIPELINE, *SUBSCRIBERS, "reconcile", "search")
 GROUPS: Final = ("workers", "subscribers", "all")
 
 ApiUrl = str | None
+OpenPart = Callable[[Resources], AbstractAsyncContextManager[ApiUrl]]
 
 
 def _split_into_parts(roles: Sequence[str]) -> list[list[str]]:
@@ -37,10 +39,8 @@ def _split_into_parts(roles: Sequence[str]) -> list[list[str]]:
     return [*parts, stages] if stages else parts
 
 
-def _open_part(
-    roles: Sequence[str], resources: Resources, stop: asyncio.Event
-) -> AbstractAsyncContextManager[ApiUrl]:
-    """Return the context manager of one role, or of several stages. Only ``api`` yields a URL.
+def _import_part(roles: Sequence[str], stop: asyncio.Event) -> OpenPart:
+    """Return the function that opens one role, or several stages. Only ``api`` yields a URL.
 
     Each role is imported on demand, so that a worker does not load the API.
     """
@@ -48,23 +48,23 @@ def _open_part(
         case "api":
             from photo_pipeline.roles.api import api_role
 
-            return api_role(resources)
+            return api_role
         case "reconcile":
             from photo_pipeline.roles.reconcile import reconcile_role
 
-            return reconcile_role(resources)
+            return reconcile_role
         case name if name == search_role_name():
             from photo_pipeline.roles.search import search_role
 
-            return search_role(resources)
+            return search_role
         case name if name in extensions.subscriber_names():
             from photo_pipeline.roles.subscribers import subscriber_role
 
-            return subscriber_role(name, resources)
+            return partial(subscriber_role, name)
         case _:
             from photo_pipeline.roles.consumers import stages_role
 
-            return stages_role(roles, resources, stop)
+            return partial(stages_role, roles, stop=stop)
 
 
 def expand_roles(wanted: str, subscribers: Collection[str] | None = None) -> tuple[str, ...]:
@@ -118,9 +118,11 @@ async def run_roles(
     roles = tuple(roles)
     log.info("process.starting", roles=",".join(roles), version=__version__)
     parts = _split_into_parts(roles)
+    # Imports block the event loop, so they must end before the time limit of a connection begins.
+    openers = [_import_part(part, stop) for part in parts]
     urls: list[ApiUrl] = []
 
-    async def run(part: Sequence[str], resources: Resources) -> None:
+    async def run(part: Sequence[str], open_part: OpenPart, resources: Resources) -> None:
         try:
             if DETECT in part and settings.work.unsafe_model:
                 from photo_pipeline.model_download.download import download_classifier
@@ -128,7 +130,7 @@ async def run_roles(
                 await run_until(stop, download_classifier())
                 if stop.is_set():
                     return
-            async with _open_part(part, resources, stop) as url:
+            async with open_part(resources) as url:
                 urls.append(url)
                 if len(urls) == len(parts) and not stop.is_set():  # this part was the last
                     resources.health.started()
@@ -151,9 +153,8 @@ async def run_roles(
             )
         ),
     ):
-        results = await asyncio.gather(
-            *(run(part, resources) for part in parts), return_exceptions=True
-        )
+        runs = [run(part, opener, resources) for part, opener in zip(parts, openers, strict=True)]
+        results = await asyncio.gather(*runs, return_exceptions=True)
     for part, result in zip(parts, results, strict=True):
         if isinstance(result, BaseException):
             log.error(
