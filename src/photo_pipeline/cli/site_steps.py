@@ -144,7 +144,8 @@ def refuse_two_servers() -> None:
     from photo_pipeline.tools.backup.repository import Repository
     from photo_pipeline.tools.site import lost_data
 
-    run_async(lost_data.refuse_two_servers(Repository.from_environment()))
+    snapshots = run_async(Repository.from_environment().snapshots())
+    lost_data.refuse_two_servers(snapshots)
 
 
 @steps.command
@@ -155,7 +156,8 @@ def has_backed_up_storage() -> int:
     from photo_pipeline.tools.site.lost_data import is_storage_lost
 
     storage_url = set_up(quiet=True).store.storage_url
-    return 1 if run_async(is_storage_lost(storage_url, Repository.from_environment())) else 0
+    snapshots = run_async(Repository.from_environment().snapshots())
+    return 1 if run_async(is_storage_lost(storage_url, snapshots)) else 0
 
 
 @steps.command(help_flags=())

@@ -51,23 +51,22 @@ async def claim(storage: Path) -> str:
 async def test_storage_is_lost_also_after_an_empty_site_has_used_it(tmp_path: Path) -> None:
     own, new = tmp_path / "own", tmp_path / "new"
     tags = (f"storage={await claim(own)}",)
-    snapshot = BackupSnapshot(id="1", short_id="1", time=utc_now(), tags=tags)
-    repository = Mock(snapshots=AsyncMock(return_value=[snapshot]))
+    snapshots = [BackupSnapshot(id="1", short_id="1", time=utc_now(), tags=tags)]
 
-    assert not await is_storage_lost(own.as_uri(), repository)
-    assert await is_storage_lost(new.as_uri(), repository)
+    assert not await is_storage_lost(own.as_uri(), snapshots)
+    assert await is_storage_lost(new.as_uri(), snapshots)
     await claim(new)
-    assert await is_storage_lost(new.as_uri(), repository)
+    assert await is_storage_lost(new.as_uri(), snapshots)
 
 
-async def test_restore_names_the_snapshots_of_two_living_servers() -> None:
+def test_restore_names_the_snapshots_of_two_living_servers() -> None:
     snapshots = [
         BackupSnapshot(id=name, short_id=name, time=utc_now() + timedelta(day), tags=(tag,))
         for name, day, tag in (("trial", 0, "generation=1-a"), ("live", 2, "generation=0-0"))
     ]
-    await refuse_two_servers(Mock(snapshots=AsyncMock(return_value=snapshots[:1])))
+    refuse_two_servers(snapshots[:1])
     with pytest.raises(BackupError, match=r"(?s)snapshot live .*snapshot trial .*--snapshot"):
-        await refuse_two_servers(Mock(snapshots=AsyncMock(return_value=snapshots)))
+        refuse_two_servers(snapshots)
 
 
 async def test_snapshot_leads_to_the_restore(monkeypatch: pytest.MonkeyPatch) -> None:

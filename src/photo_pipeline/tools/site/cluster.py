@@ -38,13 +38,13 @@ def pack_site(backup: EnvFile, output: BinaryIO) -> None:
 
 async def restore_cluster(settings: Settings, snapshot_id: str | None, *, yes: bool) -> int:
     """Restore the snapshot, by default the latest, and return the exit status of ``recover``."""
-    repository = Repository.from_environment()
+    snapshots = await Repository.from_environment().snapshots()
     if snapshot_id is None:
-        await refuse_two_servers(repository)
-    snapshot = choose_snapshot(await repository.snapshots(), snapshot_id or LATEST)
+        refuse_two_servers(snapshots)
+    snapshot = choose_snapshot(snapshots, snapshot_id or LATEST)
     storage_url = settings.store.storage_url
     _refuse_volume_for_bucket(snapshot, storage_url)
-    if await is_storage_lost(storage_url, repository):
+    if await is_storage_lost(storage_url, [snapshot]):
         note(f"{storage_url} lacks the site's files, so the photos come from the snapshot")
     await _wait_for_mongodb(settings.store.mongo_url)
     recovery = partial(_recover_without_lost_archive, settings)

@@ -1,6 +1,6 @@
 """Notice that a site has lost its database or its photo storage."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from photo_pipeline.errors import BackupError, MissingRepositoryError, SettingsError
 from photo_pipeline.settings import StoreSettings
@@ -8,7 +8,7 @@ from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.identity.id_files import key_of
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
-from photo_pipeline.tools.backup.repository import Repository, latest_snapshot
+from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository, latest_snapshot
 from photo_pipeline.tools.backup.restore import describe_two_servers
 from photo_pipeline.tools.site.clone import BACKUP_SETTINGS, SITE, note
 from photo_pipeline.tools.site.compose_files import STORAGE_URL
@@ -20,18 +20,17 @@ async def is_database_unused(store: StoreSettings) -> bool:
         return await MongoStorageRecords(database).find() is None
 
 
-async def is_storage_lost(storage_url: str, repository: Repository) -> bool:
-    """Return whether the storage lacks the id file that it had at the latest backup."""
-    snapshots = await repository.snapshots()
+async def is_storage_lost(storage_url: str, snapshots: Sequence[BackupSnapshot]) -> bool:
+    """Return whether the storage lacks the id file that it had at the latest of *snapshots*."""
     storage_id = latest_snapshot(snapshots).storage_id if snapshots else None
     if storage_id is None:
         return False
     return await open_blobs(storage_url).size(key_of(storage_id)) is None
 
 
-async def refuse_two_servers(repository: Repository) -> None:
+def refuse_two_servers(snapshots: Sequence[BackupSnapshot]) -> None:
     """Raise BackupError if only the operator can know which server was the live site."""
-    if two_servers := describe_two_servers(await repository.snapshots()):
+    if two_servers := describe_two_servers(snapshots):
         raise BackupError(
             f"{two_servers}\nNo data was restored. Repeat the command with --snapshot and the id "
             f"of the live site's snapshot. The files in {SITE} are those of the later server, so "
