@@ -12,6 +12,7 @@ from dataclasses import replace
 
 import pytest
 import yaml
+from aiohttp import ClientSession
 
 from photo_pipeline.roles import ROLES
 from support.deployment.cluster_site import ClusterSite, Provider
@@ -130,17 +131,16 @@ async def test_restore_repairs_lost_data_and_keeps_takedowns(
 
 async def _add_key(cluster: Installation) -> str:
     (key,) = re.findall(r"photo_\S+", cluster.attempt(cluster.commands("Secrets")).stderr)
-    await _until_accepted(cluster, key)
+    async with cluster.api() as http:
+        await _until_accepted(http, key)
     return key
 
 
-async def _until_accepted(cluster: Installation, key: str) -> None:
-    async with cluster.api() as http:
+async def _until_accepted(http: ClientSession, key: str) -> None:
+    async def is_accepted() -> bool:
+        return await status_of(http, "/photos", key) == 200
 
-        async def is_accepted() -> bool:
-            return await status_of(http, "/photos", key) == 200
-
-        await until(is_accepted, within_s=SLOW_S, interval_s=1)
+    await until(is_accepted, within_s=SLOW_S, interval_s=1)
 
 
 async def _statuses(cluster: Installation, *keys: str) -> list[int]:
@@ -154,8 +154,10 @@ async def test_api_keys_are_added_and_replaced(cluster: Installation) -> None:
     assert await _statuses(cluster, admin) == [200]
 
     cluster.run(cluster.commands("Secrets", 1))
-    await _until_accepted(cluster, cluster.api_key())
-    assert await _statuses(cluster, admin, website) == [401, 401]
+    # Keep one connection, because each process of the API rereads the keys at its own time.
+    async with cluster.api() as http:
+        await _until_accepted(http, cluster.api_key())
+        assert [await status_of(http, "/photos", key) for key in (admin, website)] == [401, 401]
 
 
 async def test_adopted_folder_keeps_the_keys_and_survives_a_rollback(

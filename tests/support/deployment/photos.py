@@ -25,6 +25,7 @@ async def status_of(http: ClientSession, path: str, key: str) -> int:
     """Return the status that a request with *key* gets; without a key, that of a visitor."""
     headers = {"Authorization": f"Bearer {key}" if key else ""}
     async with http.get(path, headers=headers) as response:
+        await response.read()  # otherwise the connection is not reused
         return response.status
 
 
