@@ -6,6 +6,7 @@ import tempfile
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import suppress
+from itertools import pairwise
 from pathlib import Path
 
 import psutil
@@ -152,7 +153,9 @@ async def test_photo_reuses_the_memory_of_the_previous_one() -> None:
                 await run_one(pool, {ORIGINAL: file}, Step("resize", parameters))
             stat = Path(f"/proc/{child.pid}/stat").read_text(encoding="ascii")
             faults.append(int(stat.rpartition(")")[2].split()[7]))  # proc(5): minflt
-    assert faults[-1] - faults[-2] < FEW_PAGES, faults
+    # Without reuse, every photo fetches new pages. With it, one still may, if the heap has to grow.
+    fetched = [after - before for before, after in pairwise(faults)]
+    assert min(fetched) < FEW_PAGES, fetched
 
 
 def children() -> list[psutil.Process]:
