@@ -1,5 +1,6 @@
 """Case files of dead letters, and dry runs, with fake servers."""
 
+import asyncio
 from collections.abc import Collection
 from dataclasses import replace
 from datetime import timedelta
@@ -106,6 +107,7 @@ async def test_a_photo_has_one_open_case_for_a_stage(
     """Whatever the order in which RabbitMQ delivers the copies."""
     other, photo = await _failed(world, UnreadableImageError("a"), UnreadableImageError("b"))
     world.failures["first"].append(UnreadableImageError("c"))
+    await asyncio.sleep(0.002)  # with fake servers, both runs could fail in the same millisecond
     await world.reprocess(photo.id)
     await world.run()
     not_mine, *letters = world.publisher.dead["first"]
