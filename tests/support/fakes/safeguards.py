@@ -80,6 +80,7 @@ async def job_states(key) -> list[str]:
 
 async def ban(key, max_per_day=0) -> None:
     await key.json("/owners/ada", "PUT", json={"max_per_day": max_per_day})
+    await asyncio.sleep(0.002)  # an upload in the same millisecond would count as interrupted by it
 
 
 async def is_private(key, photo_id: str) -> bool:
