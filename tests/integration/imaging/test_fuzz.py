@@ -155,7 +155,7 @@ async def test_photo_reuses_the_memory_of_the_previous_one() -> None:
             faults.append(int(stat.rpartition(")")[2].split()[7]))  # proc(5): minflt
     # Without reuse, every photo fetches new pages. With it, one still may, if the heap has to grow.
     fetched = [after - before for before, after in pairwise(faults)]
-    assert min(fetched) < FEW_PAGES, fetched
+    assert sum(pages >= FEW_PAGES for pages in fetched) <= 1, fetched
 
 
 def children() -> list[psutil.Process]:
