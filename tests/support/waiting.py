@@ -29,3 +29,8 @@ async def until(
         if loop.time() > deadline:
             raise AssertionError(f"not true within {within_s} s: {fact}, last result: {result!r}")
         await asyncio.sleep(interval_s)
+
+
+async def until_next_millisecond() -> None:
+    """Give the next step a later time than the last one. Stored times have only milliseconds."""
+    await asyncio.sleep(0.002)

@@ -18,6 +18,7 @@ from support.api import PHOTO, api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller
 from support.pipeline import make_photo
+from support.waiting import until_next_millisecond
 
 PRESETS = """
 [default]
@@ -80,7 +81,7 @@ async def job_states(key) -> list[str]:
 
 async def ban(key, max_per_day=0) -> None:
     await key.json("/owners/ada", "PUT", json={"max_per_day": max_per_day})
-    await asyncio.sleep(0.002)  # an upload in the same millisecond would count as interrupted by it
+    await until_next_millisecond()  # a ban interrupts an upload that has the same time
 
 
 async def is_private(key, photo_id: str) -> bool:

@@ -1,6 +1,5 @@
 """Case files of dead letters, and dry runs, with fake servers."""
 
-import asyncio
 from collections.abc import Collection
 from dataclasses import replace
 from datetime import timedelta
@@ -21,6 +20,7 @@ from photo_pipeline.worker.dry_run import DryRuns
 from support.fakes.dead_letters import FakeDeadLetters, died
 from support.fakes.publisher import DeadLetter
 from support.pipeline import TRACE, World, make_photo
+from support.waiting import until_next_millisecond
 
 
 @pytest.fixture
@@ -107,7 +107,7 @@ async def test_a_photo_has_one_open_case_for_a_stage(
     """Whatever the order in which RabbitMQ delivers the copies."""
     other, photo = await _failed(world, UnreadableImageError("a"), UnreadableImageError("b"))
     world.failures["first"].append(UnreadableImageError("c"))
-    await asyncio.sleep(0.002)  # with fake servers, both runs could fail in the same millisecond
+    await until_next_millisecond()
     await world.reprocess(photo.id)
     await world.run()
     not_mine, *letters = world.publisher.dead["first"]

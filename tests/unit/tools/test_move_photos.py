@@ -31,6 +31,7 @@ from photo_pipeline.tools.move_photos import rclone, steps
 from support.mock_bucket import BUCKET, MockBucket
 from support.servers.shared_database import separate_database
 from support.stored_photos import finished_photo, small_photo
+from support.waiting import until_next_millisecond
 
 
 @dataclass(frozen=True)
@@ -58,7 +59,7 @@ class Site:
 
     async def back_up(self) -> BackupSnapshot:
         """Record a successful backup, and return its snapshot."""
-        await asyncio.sleep(0.002)  # MongoDB rounds times down to milliseconds
+        await until_next_millisecond()
         await record_backup(self.database, utc_now(), "repository")
         return BackupSnapshot(id="1", short_id="1", time=utc_now())
 
