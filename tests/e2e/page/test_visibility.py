@@ -125,6 +125,7 @@ async def test_selection_is_published_and_the_filter_follows(
     await page.locator("#search").click()
     await page.get_by_role("option", name="Not public").click()
     await expect(page).to_have_url(re.compile(r"#/photos\?public=false$"))
+    await expect(page.locator(NAMES)).to_have_count(2)  # the view changes after the URL
     await expect(badges).to_have_text(["Private", "Private"])
     await page.locator(".tile").first.focus()
     await page.keyboard.press("Control+a")
