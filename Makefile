@@ -281,7 +281,6 @@ $(DATA)/signing-secret: | $(DATA)/trash-seconds
 servers: $(VENV)/.embedded ## Install RabbitMQ if it is missing
 	@$(call install_rabbitmq)
 
-# Earlier releases, which these tests run, need the system's RabbitMQ.
 system-test-programs: $(NODE_TOOLS)
 	@sh .ci/install-packages awscli caddy chromium-headless-shell curl faketime git iproute2 jq \
 		libfribidi-bin libimage-exiftool-perl nftables nginx openssl pgbouncer prometheus \

@@ -91,7 +91,8 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
-          fetch-depth: 0 # tests run earlier releases from the history
+          # Long tests upgrade from the manifests of earlier releases, and need the history.
+          fetch-depth: ${{ inputs.long && '0' || '1' }}
           persist-credentials: false
       - name: Let root read the runner's repository
         run: git config --system --add safe.directory "$GITHUB_WORKSPACE"

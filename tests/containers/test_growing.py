@@ -1,7 +1,6 @@
 """A site of the last release is upgraded, and follows "Outgrow one server" while users upload.
 
-At the end, it is rolled back to that release. As on a server, the upgrade removes the engine's
-older images of this project.
+As on a server, the upgrade removes the engine's older images of this project.
 
 The second machine is another engine in a network namespace. It has no internet access, so it gets
 the first machine's image instead of building its own.
@@ -27,7 +26,7 @@ from PIL import Image
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.tools.embedded.ports import free_ports
 from photo_pipeline.tools.embedded.seaweedfs import CREDENTIALS
-from released.releases import ROLLBACK_RELEASE
+from released.releases import RELEASES
 from released.store_site import animation
 from support.deployment.machines import (
     FIRST_ADDRESS,
@@ -52,7 +51,6 @@ from support.waiting import until
 GROWING = blocks("sh", page("operations/growing"))
 LOOK, MORE_WORKERS, EACH_STAGE, MOVE, DELETE_OLD, ADD_MACHINE, _ = GROWING
 UPGRADE, *_ = blocks("sh", section(page("operations/upgrade"), "Upgrade with a pause"))
-ROLL_BACK = blocks("sh", section(page("operations/upgrade"), "Roll back"))
 (COPY_BUCKET,) = re.findall(r"^BACKUP_PHOTOS=/.*", page("operations/growing"), re.MULTILINE)
 (DELETE_COPY,) = (each for each in blocks("sh", page("operations/backup")) if "-delete" in each)
 OWN_CHECK = page("guides/own-check")
@@ -209,17 +207,12 @@ async def bucket_copy(machine: Machine) -> str:
     return await machine.shell(find)
 
 
-async def roll_back(site: Site) -> None:
+async def delete_bucket_copy(site: Site) -> None:
     machine = site.first
     await machine.shell("sed -i /^BACKUP_PHOTOS=/d site/backup.env")
     await machine.shell("./photo-pipeline up")
     await machine.shell(DELETE_COPY)
     assert await bucket_copy(machine) == ""
-    for commands in ROLL_BACK:
-        await machine.shell(commands)
-    assert "nightly" in await machine.running_services()
-    version = await machine.shell("docker compose exec -T api photo-pipeline --version")
-    assert f"return to {version.split()[-1]}" in page("operations/upgrade")
     await site.assert_intact()
     assert await site.is_served(site.accepted[0])
 
@@ -249,9 +242,8 @@ async def grow(site: Site, second: Machine, host: Host) -> None:
     first = site.first
     async with site.step("upgrade"):
         await upgrade(first)
-    async with site.step("own check and safeguards"):
+    async with site.step("own check"):
         await add_own_check(first)
-        await first.shell("echo PHOTO_SAFEGUARDS=0.10 >>site/settings.env")
         await first.shell("./photo-pipeline up")
         site.has_own_check = True
     assert len((await first.shell("docker compose ps --quiet")).split()) == 3
@@ -296,7 +288,7 @@ async def test_site_is_upgraded_and_grows(tmp_path: Path) -> None:
         }
         first = Machine(tmp_path / "first", environment, values)
         second = Machine(tmp_path / "photo-pipeline", environment | {"DOCKER_HOST": engine}, values)
-        for machine, commit in ((first, ROLLBACK_RELEASE), (second, "HEAD")):
+        for machine, commit in ((first, RELEASES[-1].name), (second, "HEAD")):
             await clone(machine, commit)
             stack.push_async_callback(machine.shell, "docker compose down --volumes")
             stack.push_async_callback(machine.shell, "docker compose logs >containers.log")
@@ -312,4 +304,4 @@ async def test_site_is_upgraded_and_grows(tmp_path: Path) -> None:
 
         await site.finishers(site.accepted)
         show(await first.shell("./photo-pipeline verify --quick"))
-        await roll_back(site)
+        await delete_bucket_copy(site)

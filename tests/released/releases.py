@@ -1,4 +1,4 @@
-"""The releases whose promises are kept. Each has a folder, named by its commit: see ``pin.py``.
+"""The releases whose stored data is pinned. Each has a folder, named by its commit: see ``pin.py``.
 
 ``releases.txt`` gives the version of each commit. The first two releases both report 0.1.0.
 """
@@ -10,26 +10,11 @@ from typing import Any
 
 import pytest
 
-from released.pin import pinned_commits, unpack
+from released.pin import pinned_commits
 
 FOLDER = Path(__file__).parent
 RELEASES = tuple(FOLDER / name for name in pinned_commits())
 """The oldest first."""
-ROLLBACK_RELEASE = "50d6067"
-"""The release to which "Roll back" on the upgrade page leads."""
-
-NEEDS = dict.fromkeys(("68c151b", "4a95f8c", "69338d9", "4f10142"), "cykooz_resizer")
-"""The module without which a release does not start. This one has no wheel for ARM Linux."""
-
-
-def source_of(name: str, folder: Path) -> Path:
-    """Unpack a release into *folder*, and return its source. Skip the test if it cannot run."""
-    if module := NEEDS.get(name):
-        pytest.importorskip(module, reason=f"release {name} needs {module}")
-    if not has_commit(name):
-        pytest.skip("needs the repository with its history")
-    unpack(name, folder)
-    return folder / "src"
 
 
 def has_commit(name: str) -> bool:

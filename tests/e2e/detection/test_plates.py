@@ -1,6 +1,5 @@
-"""Visitors get no licence plate: with the real model, without it, and beside release 0.7.0."""
+"""Visitors get no licence plate: with the real model, and without it."""
 
-import asyncio
 import io
 from collections.abc import AsyncIterator
 from dataclasses import replace
@@ -12,7 +11,6 @@ import pytest
 from PIL import ExifTags, Image, ImageChops, ImageStat
 
 from photo_pipeline.detectors.models import HUB_FACE_MODEL, LABEL_MODEL
-from released.releases import source_of
 from support.cars import NUMBER, SIZE, car, shows_number
 from support.hdr_photos import stored_gain_map, with_gain_map
 from support.mock_hub import hub_face_file
@@ -42,29 +40,6 @@ detect.review_words = ["4827"]
 resize.sizes = [640]
 watermark = false
 detect.blur_faces = ["640"]
-
-[street]
-resize.sizes = [640, 320]
-watermark = false
-detect = { blur_faces = ["640"], blur_plates = ["320"] }
-
-[lane]
-resize.sizes = [640, 320]
-watermark = false
-detect = { blur_faces = ["640"], blur_plates = ["320"] }
-"""
-OLD_PRESETS = """
-[street]
-on_demand = false
-resize.sizes = [640, 320]
-watermark = false
-detect.blur_faces = ["640", "320"]
-
-[lane]
-gate = "hold"
-resize.sizes = [640, 320]
-watermark = false
-detect = { blur_faces = ["640", "320"], review = 1.0, block = 1.0 }
 """
 ROLES = "api,resize,watermark,detect,reconcile"
 SIZES = ("w480", "w320-1x1")
@@ -96,13 +71,13 @@ async def _upload(caller: Caller, data: bytes, preset: str) -> str:
     return body["id"]
 
 
-async def _outcome(caller: Caller, photo_id: str, expected: str = "done") -> Any:
+async def _outcome(caller: Caller, photo_id: str) -> Any:
     async def ended() -> Any:
         document = await caller.json(f"/status/{photo_id}?wait=5")
         return document if document["status"] in ("done", "failed") else None
 
     document = await until(ended, within_s=240)
-    assert document["status"] == expected, document["error"]
+    assert document["status"] == "done", document["error"]
     return document
 
 
@@ -204,36 +179,3 @@ async def test_photo_waits_unpublished_until_the_model_arrives(
     assert not any(shows_number(_open(each)) for each in served.values())
     ended = await run_command("verify", environment=space.environment | offline)
     assert ended.status == 0, ended
-
-
-@pytest.mark.usefixtures("photos_in_files")
-async def test_release_0_7_publishes_nothing(
-    fleet: Fleet, http: aiohttp.ClientSession, tmp_path: Path
-) -> None:
-    (tmp_path / "released").mkdir()
-    released = source_of("466932f", tmp_path / "released")
-    (old_presets := tmp_path / "old.toml").write_text(OLD_PRESETS)
-    old_settings = {"PHOTO_PRESETS_FILE": str(old_presets)}
-    new_api, old_api, old_worker = await asyncio.gather(
-        fleet.start_api("api"),
-        fleet.start_api("api", source=released, environment=old_settings),
-        fleet.start("resize,detect", source=released, environment=old_settings),
-    )
-    operator = Caller(http, new_api.url, OPERATOR)
-    new = await operator.token("seller")
-    old = replace(new, url=old_api.url)
-    # For an owner's edit, the old API combines the photo's preset with its own, stricter one,
-    # which blurs only faces. With a gate, it refuses the result itself.
-    for preset, status in (("lane", 500), ("street", 200)):
-        photo_id = await _upload(new, (SAMPLES / "cat-small.jpg").read_bytes(), preset)
-        await _outcome(old, photo_id, "failed")
-        assert await _public(old, photo_id) == {}
-        await old.json(f"/photos/{photo_id}", "PATCH", status, json={"edit": {"flip": True}})
-        await _outcome(old, photo_id, "failed")
-        assert await _public(old, photo_id) == await _public(new, photo_id) == {}
-
-    assert await old_worker.terminate() == 0
-    await fleet.start("resize,detect", environment={"PHOTO_PLATE_MODEL": str(plate_model_folder())})
-    await new.json(f"/photos/{photo_id}", "PATCH", json={"edit": None})
-    assert (await _outcome(new, photo_id))["detection"]["plates"] == []
-    assert (await _public(old, photo_id)).keys() == {"640-blurred", "320-blurred"}

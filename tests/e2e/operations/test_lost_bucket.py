@@ -4,8 +4,6 @@ import asyncio
 import os
 import re
 import shutil
-import subprocess
-import sys
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
@@ -22,7 +20,6 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.blobs import photo_prefixes
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
-from released.releases import source_of
 from support.backups import NO_MIN_AGE, ROLES, Library
 from support.owners import OPERATOR, Caller, http_session
 from support.programs import mongodump
@@ -247,22 +244,6 @@ async def test_backup_is_whole_after_kills_and_a_full_disk(provider, live, photo
     new = provider.new_server("new")
     await new.run(*RESTORE)
     assert f"{len(photos.ids)} photos" in (await new.run("verify")).output
-
-
-@pytest.mark.long
-async def test_previous_release_restores_the_snapshot(provider, live, photos, tmp_path) -> None:
-    source = source_of("50d6067", tmp_path / "release")
-    await photos.upload("photo")
-    await live.run("backup")
-    new = provider.new_server("new")
-
-    environment = {**os.environ, **new.environment, "PYTHONPATH": str(source)}
-    call = [sys.executable, "-m", "photo_pipeline", *RESTORE]
-    await asyncio.to_thread(subprocess.check_call, call, env=environment)
-
-    async with Fleet(new.space) as fleet:
-        restored = photos.at((await fleet.start_api(ROLES, source=source)).url)
-        assert await pictures_of(restored, "photo") == await pictures_of(photos, "photo")
 
 
 @pytest.mark.long

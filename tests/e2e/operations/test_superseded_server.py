@@ -3,8 +3,6 @@
 import asyncio
 import os
 import signal
-import subprocess
-import sys
 from collections.abc import AsyncIterator
 from dataclasses import replace
 from datetime import timedelta
@@ -18,7 +16,6 @@ import pytest
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
-from released.releases import source_of
 from support.backups import ROLES, Library
 from support.owners import OPERATOR, Caller, http_session
 from support.pictures import gaussian_noise, save
@@ -151,33 +148,3 @@ async def test_servers_with_folders_of_their_own_share_only_the_backups(
         await at_old.upload("last")
         await old.run("backup")
     assert await restored_ids(fourth) == set(at_old.ids.values())
-
-
-async def test_site_is_ready_after_a_restore_with_the_previous_release(
-    servers: EmbeddedServers, tmp_path: Path, http: aiohttp.ClientSession
-) -> None:
-    source = source_of("2b10db9", tmp_path / "release")
-    (server,) = new_servers(servers, tmp_path, "server")
-
-    async def run_release(*arguments: str) -> None:
-        environment = {**os.environ, **server.environment, "PYTHONPATH": str(source)}
-        call = [sys.executable, "-m", "photo_pipeline", *arguments]
-        await asyncio.to_thread(subprocess.check_call, call, env=environment)
-
-    async with Fleet(server.space) as fleet:
-        photos = Library(Caller(http, (await fleet.start_api(ROLES)).url, OPERATOR), {})
-        await photos.upload("early")
-        await server.run("backup")
-    await server.forget_stopped_roles()
-    await server.run(*RESTORE, "--yes")
-    async with Fleet(server.space) as fleet:
-        await photos.at((await fleet.start_api(ROLES, source=source)).url).upload("rolled back")
-    await server.forget_stopped_roles()
-
-    await run_release(*RESTORE, "--yes")
-
-    async with Fleet(server.space) as fleet:
-        photos = photos.at((await fleet.start_api(ROLES)).url)
-        await photos.upload("upgraded")
-        assert {status for status, _ in (await photos.seen_by_visitors()).values()} == {200}
-        await server.run("backup")

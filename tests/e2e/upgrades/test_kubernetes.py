@@ -177,6 +177,7 @@ def test_copies_can_leave_the_overlay(cluster: Installation) -> None:
     assert _data(cluster) == before
 
 
+@pytest.mark.long
 def test_installation_without_a_folder_has_a_trash_and_survives_prune(
     cluster: Installation,
 ) -> None:

@@ -1,12 +1,7 @@
-"""``detect.rule_thresholds`` in a presets file, in merged checks, and for release 0.9.0."""
+"""``detect.rule_thresholds`` in a presets file, and in merged checks."""
 
-import json
-import os
-import subprocess
-import sys
 import tomllib
 from itertools import product
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -15,7 +10,6 @@ from photo_pipeline.domain.presets.combining import preset_before_detection, pre
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.shared import make_site_presets
 from photo_pipeline.errors import InvalidPresetError
-from released.releases import source_of
 from support.presets import STAGES, preset_with
 
 RULES = '["*"]\ndetect.rules = {wreck = ["a damaged car"], joke = ["a meme"]}\n'
@@ -112,35 +106,3 @@ def test_min_rule_alone_holds_no_fewer_photos(variants: list[Any]) -> None:
     for preset in (*presets, *merged):
         min_rule = preset.document()["stages"]["detect"].get("min_rule", 0.5)
         assert min_rule <= min(thresholds(preset).values())
-
-
-AS_WORKER = """
-import json, sys
-from pydantic import ValidationError
-from photo_pipeline.domain.presets.combining import preset_before_detection
-from photo_pipeline.domain.presets.detect import DetectParameters
-from photo_pipeline.domain.presets.preset import Preset
-
-def min_rule(preset):
-    try:
-        return DetectParameters.model_validate(preset.stages["detect"]).min_rule
-    except ValidationError:
-        return "refused"
-
-own, of_job = map(Preset.model_validate, json.load(sys.stdin))
-print(json.dumps([min_rule(own), min_rule(preset_before_detection(own, of_job))]))
-"""
-
-
-@pytest.mark.slow
-def test_release_0_9_0_refuses_the_key_or_applies_the_lowest_threshold(tmp_path: Path) -> None:
-    own, _ = gated("ab", 0.5, {"a": 0.1})
-    of_job, _ = gated("ab", 0.7, {})
-
-    printed = subprocess.check_output(
-        [sys.executable, "-c", AS_WORKER],
-        input=json.dumps([own.document(), of_job.document()]).encode(),
-        env={**os.environ, "PYTHONPATH": str(source_of("2b10db9", tmp_path))},
-    )
-
-    assert json.loads(printed) == ["refused", 0.1]
