@@ -1,4 +1,4 @@
-"""A site with the latest safeguards, whose photos show a secret: a magenta patch.
+"""A site whose photos show a secret: a magenta patch.
 
 It has the real API, stores, jobs and stages. The files and the broker are in memory, and simple
 functions stand in for the models. It needs the marker mongodb.
@@ -38,7 +38,6 @@ from photo_pipeline.migrations.read_metadata import ReadMetadata
 from photo_pipeline.reconcile.dead_letters import DeadLetterRecorder
 from photo_pipeline.roles.archive_jobs import archive_photos
 from photo_pipeline.settings import read_settings
-from photo_pipeline.settings.safeguards import LATEST
 from photo_pipeline.stages import load
 from photo_pipeline.storage.blobs import photo_prefixes
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
@@ -70,7 +69,7 @@ PRESETS = {
     "blurred": PLAIN | {"detect": DETECTION | {"blur_faces": [str(SIDE)]}},
     "proof": PLAIN | {"watermark": {"renditions": [str(SIDE)], "unmarked": "withheld"}},
 }
-SETTINGS = {"PHOTO_SAFEGUARDS": LATEST, "PHOTO_SIGNING_SECRETS": "s" * 32, "PHOTO_TRASH_S": "1d"}
+SETTINGS = {"PHOTO_SIGNING_SECRETS": "s" * 32, "PHOTO_TRASH_S": "1d"}
 
 
 @cache

@@ -77,7 +77,7 @@ class ScoredSite(FakeSite):
     """Its ``photo`` is the latest upload."""
 
     def use_presets(self, tables: Mapping[str, Any]) -> None:
-        self.services.plans.presets = make_site_presets({}, tables, STAGES, inherit_gate=False)
+        self.services.plans.presets = make_site_presets({}, tables, STAGES)
 
     async def accept(self, preset: str = "default", **scores: float) -> None:
         """Upload a photo with these *scores*, and leave it in its queue."""
@@ -103,7 +103,7 @@ async def scored_site(
     """Yield a site with the presets file *tables*. It needs the marker mongodb."""
     world = World(stages=STAGES, mongodb=True)
     world.photos.on_takedown(partial(record_takedowns_of, blobs=world.blobs))
-    plans = Plans(make_site_presets({}, tables, STAGES, inherit_gate=False), STAGES)
+    plans = Plans(make_site_presets({}, tables, STAGES), STAGES)
     app = api_over(world, plans=plans, access=access)
     async with TestServer(app) as server, aiohttp.ClientSession() as http:
         operator = Caller(http, str(server.make_url("")), secret)

@@ -50,8 +50,8 @@ def reprocess(
     from_stage
         First stage to repeat. The stages before it must be done, with the same parameters.
     yes
-        Do not ask for confirmation. With safeguards, `--to` may need one unless you select the
-        photos with `--preset` or `--id`; see docs/reference/safeguards.md.
+        Do not ask for confirmation. `--to` needs one unless you select the photos with
+        `--preset` or `--id`.
     """
     from photo_pipeline.tools.client.jobs import run_job
 

@@ -3,7 +3,7 @@
 import os
 from functools import partial
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated
 
 from cyclopts import Parameter
 
@@ -15,16 +15,14 @@ def init(
     folder: Path,
     *,
     url: str,
-    defaults: Literal["0.9", "0.10"] | None = None,
     origin: Annotated[list[str] | None, Parameter(negative=())] = None,
     backup: str | None = None,
-    safeguards: Flag = False,
     json: Json = False,
 ) -> int:
     """Write the settings, presets and API keys of a new site.
 
-    The site has API keys, a gate, a trash and no watermark. The command needs no server, and prints
-    the keys only once. See docs/start/going-live.md.
+    The site has API keys and no watermark. The command needs no server, and prints the keys only
+    once. See docs/start/going-live.md.
 
     Parameters
     ----------
@@ -32,23 +30,17 @@ def init(
         A new or empty folder for the files.
     url
         URL at which clients will reach the API, such as https://photos.example.org
-    defaults
-        Release whose defaults the site gets. Recommended: 0.10, which writes
-        PHOTO_SAFEGUARDS=0.10, one table of checks for all your presets, and one key for them. 0.9
-        differs only in its safeguards. Default: the files of 0.8.
     origin
         Origin of web pages that may call the API, such as https://example.org. May be repeated.
     backup
         Repository of restic for the backups, such as s3:s3.example.net/photo-backups
-    safeguards
-        Add PHOTO_SAFEGUARDS=true to the files of 0.8; see docs/reference/safeguards.md.
 
     Notes
     -----
     | File | Has |
     |---|---|
     | `settings.env` | the settings; name this file in `PHOTO_SETTINGS_FILE` |
-    | `presets.toml` | `gate = "hold"`, and the preset `default` with a watermark to uncomment |
+    | `presets.toml` | your presets, beginning with `default` and a watermark to uncomment |
     | `keys` | the hashes of the keys `website`, `visitor`, `moderator` and `admin` |
     | `Caddyfile` | a proxy with TLS |
     | `backup.env` | the repository and the password of the backups |
@@ -58,15 +50,7 @@ def init(
     """
     from photo_pipeline.tools.init import init_site
 
-    return init_site(
-        folder,
-        url=url,
-        origins=origin or (),
-        repository=backup,
-        as_json=json,
-        safeguards=safeguards,
-        defaults=defaults,
-    )
+    return init_site(folder, url=url, origins=origin or (), repository=backup, as_json=json)
 
 
 def backup(*, keep: str = "14d", daily: str | None = None, take_over: Flag = False) -> int:

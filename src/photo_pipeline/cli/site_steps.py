@@ -41,7 +41,6 @@ def install(
     local: Annotated[bool, Parameter(negative=())] = False,
     url: str | None = None,
     backup: str | None = None,
-    defaults: Literal["0.9", "0.10"] | None = None,
     origin: Annotated[list[str] | None, Parameter(negative=())] = None,
     storage: str | None = None,
 ) -> None:
@@ -50,11 +49,11 @@ def install(
     from photo_pipeline.tools.site import installation
 
     if local:
-        if url or backup or storage or defaults == "0.9":
+        if url or backup or storage:
             raise SettingsError("--local takes only --origin; for a public site, leave out --local")
         installation.install_local(origin or ())
     elif url and backup:
-        installation.install(url, origin or (), backup, storage, defaults)
+        installation.install(url, origin or (), backup, storage)
     else:
         raise SettingsError("a public site needs --url and --backup; to try a site, use --local")
 

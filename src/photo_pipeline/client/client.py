@@ -324,7 +324,7 @@ class Client:
     async def restore_all(self, *, confirm: bool = False, **terms: Unpack[TrashTerms]) -> Job:
         """Start a job that restores the photos in the trash that match all *terms*.
 
-        Without ``deleted_by_job`` or ``id``, a site with safeguards needs *confirm*.
+        Without ``deleted_by_job`` or ``id``, it needs *confirm*.
         """
         return await self._start_job("restore", terms, confirm=confirm)
 
@@ -335,14 +335,14 @@ class Client:
     async def empty_trash(self, *, confirm: bool = False, **terms: Unpack[TrashTerms]) -> Job:
         """Start a job that removes the photos in the trash that match all *terms* for good.
 
-        Without terms, a site with safeguards needs *confirm*.
+        Without terms, it needs *confirm*.
         """
         return await self._start_job("empty_trash", terms, confirm=confirm)
 
     async def hide_all(self, *, confirm: bool = False, **terms: Unpack[Terms]) -> Job:
         """Start a job that makes the photos that match all *terms* private.
 
-        Without terms, a site with safeguards needs *confirm*.
+        Without terms, it needs *confirm*.
         """
         return await self._start_job("hide", terms, confirm=confirm)
 
@@ -350,7 +350,7 @@ class Client:
         """Start a job that publishes the photos that match all *terms*.
 
         That includes the photos that their owners have made private. With ``hidden_by_job``, it
-        undoes only that job. Without that term or ``id``, a site with safeguards needs *confirm*.
+        undoes only that job. Without that term or ``id``, it needs *confirm*.
         """
         return await self._start_job("unhide", terms, confirm=confirm)
 

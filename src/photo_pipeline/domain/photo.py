@@ -291,7 +291,7 @@ class Candidate(OriginalFile):
     fixed_texts: Texts = Field(default_factory=dict)  # by the token that has sent the file
     keep_texts: bool = Field(default=True, exclude_if=lambda keeps: keeps)
     uncovers: bool = Field(default=False, exclude_if=lambda uncovers: not uncovers)
-    """The file ends a cover on a site with safeguards, so it needs a review."""
+    """The file ends a cover, so it needs a review."""
     embedded: Texts | None = None
     vector: bytes | None = None
     earlier_error: PhotoError | None = None  # why the photo had failed before

@@ -83,7 +83,7 @@ def set_private(
 
     async def is_kept_by_ban(job: StoredJob, photo: Photo) -> bool:
         is_undo = job.hidden_by_job is not None  # it only restores what was public before that job
-        return job.obeys_bans and not is_undo and await owners.is_banned(photo.owner)
+        return not private and not is_undo and await owners.is_banned(photo.owner)
 
     async def decide(job: StoredJob, photo: Photo) -> list[Change]:
         before = hiding_claims(photo.existing())

@@ -20,7 +20,6 @@ from photo_pipeline.domain.presets.stored import StoredStages, reads_text
 from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.errors import InvalidPresetError, SettingsError
 from photo_pipeline.settings import Settings
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.stages import load_all
 from photo_pipeline.text.user_input import read_text
 
@@ -108,9 +107,8 @@ def make_plans(file: PresetsFile, settings: Settings) -> Plans:
     stages = load_all()
     errors = list(file.errors)
     built_in = tomllib.loads(_SHIPPED.read_text(encoding="utf-8"))
-    inherit_gate = Safeguard.INHERIT_GATE in settings.access.active_safeguards
     try:
-        presets = make_site_presets(built_in, file.tables, stages, inherit_gate=inherit_gate)
+        presets = make_site_presets(built_in, file.tables, stages)
         plans = Plans(presets, stages)
         if not errors:
             _check_secrets(plans, settings)

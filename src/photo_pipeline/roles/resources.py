@@ -22,7 +22,6 @@ from photo_pipeline.running.health.server import serving_probes
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.running.periodic import TICK_S, align_to_tick
 from photo_pipeline.settings import BrokerSettings, HttpSettings, Settings
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.defaults import Defaults, reading_defaults
 from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
 from photo_pipeline.storage.identity.purpose import PHOTOS
@@ -113,8 +112,6 @@ async def _probes(
 def _url_to_protect(settings: Settings) -> str | None:
     """Return the public URL if no API may serve this database without keys from now on."""
     access = settings.access
-    if Safeguard.DATABASE_REQUIRES_KEYS not in access.active_safeguards:
-        return None
     url = settings.http.public_url.text
     requires_keys = access.api_keys or access.api_keys_file or access.trusted_proxies
     # A developer switches between a site on localhost and plain `make run`.

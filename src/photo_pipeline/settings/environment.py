@@ -33,6 +33,9 @@ _SERVICE_LINK: Final = re.compile(
     rf"{PREFIX}(\w+_)?(SERVICE_(HOST|PORT)(_\w+)?=|PORT_\d+_\w+=|PORT=(tcp|udp|sctp)://)"
 )
 
+_DELETED_FIELDS: Final = frozenset({"safeguards", "strict_defaults", "hiding_events"})
+"""Stored settings files and backups set these, and an unknown variable would stop every role."""
+
 _URLS_WITH_PASSWORDS: Final = frozenset({"amqp_url", "mongo_url"})
 _MAY_BE_EMPTY: Final = f"{PREFIX}ASPECT_RATIOS"  # for other variables, empty means not set
 
@@ -208,7 +211,8 @@ def _variables(environment: Environment) -> Iterator[_SetVariable]:
             # Some settings, such as presets_file, have the suffix in their own name.
             is_file = stem != name and name not in _FIELDS
             field = stem if is_file else name
-            yield _SetVariable(variable, field, value, is_file)
+            if field not in _DELETED_FIELDS:
+                yield _SetVariable(variable, field, value, is_file)
 
 
 def _messages(error: ValidationError) -> Iterator[str]:

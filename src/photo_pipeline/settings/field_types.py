@@ -16,7 +16,6 @@ from yarl import URL
 from photo_pipeline.settings.postgres_url import socket_folder
 from photo_pipeline.settings.s3_url import FORM as S3_FORM
 from photo_pipeline.settings.s3_url import S3Url
-from photo_pipeline.settings.safeguards import parse_safeguards
 from photo_pipeline.text.user_input import (
     parse_bytes,
     parse_pixels,
@@ -71,7 +70,6 @@ Understanding = Annotated[
 Delivery = Annotated[_Delivery, _from_text(partial(parse_word, words=get_args(_Delivery)))]
 LogFormat = Annotated[_Format, _from_text(partial(parse_word, words=get_args(_Format)))]
 LogLevel = Annotated[_Level, _from_text(partial(parse_word, words=get_args(_Level)))]
-Safeguards = Annotated[bool | Literal["0.9", "0.10"], _from_text(parse_safeguards)]
 
 Delays = Annotated[
     tuple[Annotated[Seconds, Field(ge=0.01, le=86_400)], ...],

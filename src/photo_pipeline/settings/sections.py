@@ -27,7 +27,6 @@ from photo_pipeline.settings.field_types import (
     Pixels,
     PostgresUrl,
     PublicUrlSetting,
-    Safeguards,
     Seconds,
     Secrets,
     Sentences,
@@ -37,7 +36,6 @@ from photo_pipeline.settings.field_types import (
     WebPage,
     WebUrl,
 )
-from photo_pipeline.settings.safeguards import Safeguard, safeguards_of
 from photo_pipeline.urls.public_url import UNKNOWN
 from photo_pipeline.urls.signed_urls import Signer
 
@@ -197,10 +195,6 @@ class AccessSettings(Section):
     strict_defaults: bool | None = None
     """Chooses between strict and legacy defaults. Use the same value for all roles. Default:
     `true`, except for installations that an earlier release created."""
-    safeguards: Safeguards = False
-    """Keeps ordinary mistakes from publishing or destroying photos. Name the release whose rules
-    you accept: `0.10`, `0.9`, or `0.8`, which is the same as `true`. In YAML, quote the value. Use
-    the same value for all roles. See docs/reference/safeguards.md."""
     api_keys: str = ""
     """The lines of a key file, separated by semicolons or line breaks."""
     api_keys_file: FilePath | None = None
@@ -237,15 +231,10 @@ class AccessSettings(Section):
         return self
 
     @property
-    def active_safeguards(self) -> frozenset[Safeguard]:
-        return safeguards_of(self.safeguards)
-
-    @property
     def signer(self) -> Signer:
         secrets = tuple(each.get_secret_value().encode() for each in self.signing_secrets)
         lifetime_s = int(self.signing_lifetime_s)
-        signs_private = Safeguard.UNSIGNED_PRIVATE_LINKS not in self.active_safeguards
-        return Signer(secrets=secrets, lifetime_s=lifetime_s, signs_private=signs_private)
+        return Signer(secrets=secrets, lifetime_s=lifetime_s)
 
     @property
     def key_headers(self) -> dict[str, str]:

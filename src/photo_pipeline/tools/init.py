@@ -4,7 +4,6 @@ import json
 import os
 import secrets
 import shlex
-import sys
 from collections.abc import Mapping, Sequence
 from importlib.resources import files
 from pathlib import Path
@@ -16,7 +15,6 @@ from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import read_settings
 from photo_pipeline.settings.restic import BACKUP_FILE, absolute_repository, looks_like_host
-from photo_pipeline.settings.safeguards import LATEST
 from photo_pipeline.tools.site_folder import FOLDER_MODE, SETTINGS_FILE
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -25,19 +23,7 @@ BACKUP_FILE_MODE: Final = 0o600  # no role needs the backup's password
 SECRET_BYTES: Final = 32
 
 _TEMPLATES: Final = files("photo_pipeline.tools") / "init_templates"
-"""The files of each release's defaults. Never change what a released template does."""
-_TEMPLATE_FOLDERS: Final = {"0.8": "0.8", "0.9": "0.9", "0.10": "0.9"}  # by release
-_LEGACY_DEFAULTS: Final = "0.8"
 _KEY_NAMES: Final = ("website", "visitor", "moderator", "admin")
-
-_SAFEGUARDS: Final = """\
-# Ordinary mistakes neither publish nor destroy photos: docs/reference/safeguards.md.
-PHOTO_SAFEGUARDS=true
-"""
-_RECOMMENDATION: Final = (
-    f"recommended: add PHOTO_SAFEGUARDS={LATEST} to {SETTINGS_FILE}, as init --defaults {LATEST} "
-    "does; see docs/reference/safeguards.md"
-)
 
 _COMPOSE_STEPS: Final = """\
 Next, start the site. For TLS and a nightly backup, see docs/operations/containers.md#options.
@@ -46,46 +32,20 @@ _CLUSTER_STEPS: Final = "Next, deploy the folder: docs/operations/kubernetes.md#
 
 
 def init_site(
-    folder: Path,
-    *,
-    url: str,
-    origins: Sequence[str],
-    repository: str | None,
-    as_json: bool,
-    safeguards: bool = False,
-    defaults: str | None = None,
+    folder: Path, *, url: str, origins: Sequence[str], repository: str | None, as_json: bool
 ) -> int:
     """Write the files into *folder*, print the keys, and return the exit status."""
-    keys = write_site(
-        folder,
-        url=url,
-        origins=origins,
-        repository=repository,
-        safeguards=safeguards,
-        defaults=defaults,
-    )
+    keys = write_site(folder, url=url, origins=origins, repository=repository)
     public_url, _ = _parse_urls(url, origins)
     report = json.dumps({"keys": keys}) if as_json else _report(folder.absolute(), public_url, keys)
     print(report)  # noqa: T201  # the result
-    if not (safeguards or defaults):
-        print(_RECOMMENDATION, file=sys.stderr)  # noqa: T201
     return 0
 
 
 def write_site(
-    folder: Path,
-    *,
-    url: str,
-    origins: Sequence[str],
-    repository: str | None,
-    safeguards: bool = False,
-    defaults: str | None = None,
+    folder: Path, *, url: str, origins: Sequence[str], repository: str | None
 ) -> dict[str, str]:
-    """Write the files into *folder*, and return the API keys by their names.
-
-    *defaults* names a release. Without it, the files are those of 0.8, which have *safeguards* only
-    on request.
-    """
+    """Write the files into *folder*, and return the API keys by their names."""
     if folder.exists() and (not folder.is_dir() or any(folder.iterdir())):
         raise SettingsError(f"{folder} exists and is not an empty folder; choose another")
     if repository and looks_like_host(repository):
@@ -96,11 +56,9 @@ def write_site(
     folder = folder.absolute()
     public_url, allowed_origins = _parse_urls(url, origins)
     keys = {name: make_key() for name in _KEY_NAMES}
-    texts = _from_templates(defaults or _LEGACY_DEFAULTS, folder, public_url, allowed_origins, keys)
+    texts = _from_templates(folder, public_url, allowed_origins, keys)
     texts["Caddyfile"] = _caddyfile(public_url)
     texts[BACKUP_FILE] = _backup_settings(absolute_repository(repository or ""))
-    if safeguards and not defaults:
-        texts[SETTINGS_FILE] += _SAFEGUARDS
     folder.mkdir(parents=True, exist_ok=True)
     folder.chmod(FOLDER_MODE)
     try:
@@ -126,21 +84,20 @@ def _parse_urls(url: str, origins: Sequence[str]) -> tuple[PublicUrl, Sequence[s
 
 
 def _from_templates(
-    release: str, folder: Path, url: PublicUrl, origins: Sequence[str], keys: Mapping[str, str]
+    folder: Path, url: PublicUrl, origins: Sequence[str], keys: Mapping[str, str]
 ) -> dict[str, str]:
-    """Return the texts of the files that have the defaults of *release*, by file name."""
+    """Return the texts of the files that have a template, by file name."""
     values = {name: digest_of(key).hex() for name, key in keys.items()}
     values |= {
         "public_url": _quoted(url.text),
         "origins": _quoted(" ".join(origins)),
         "keys_file": _quoted(str(folder / "keys")),
         "presets_file": _quoted(str(folder / "presets.toml")),
-        "release": release,
         "signing_secret": secrets.token_hex(SECRET_BYTES),
     }
     texts = {}
     for name in (SETTINGS_FILE, "presets.toml", "keys"):
-        template = (_TEMPLATES / _TEMPLATE_FOLDERS[release] / name).read_text(encoding="utf-8")
+        template = (_TEMPLATES / name).read_text(encoding="utf-8")
         texts[name] = Template(template).substitute(values)
     return texts
 

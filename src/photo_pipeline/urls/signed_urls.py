@@ -31,7 +31,7 @@ class Signer:
 
     secrets: tuple[bytes, ...] = field(default=(), repr=False)
     lifetime_s: int = 86_400
-    signs_private: bool = True  # whether documents have signed URLs for a private photo
+    signs_private: bool = False  # whether documents have signed URLs for a private photo
 
     def expiry(self) -> int:
         """Return when a URL that is signed now expires, in Unix seconds.

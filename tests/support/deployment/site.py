@@ -15,7 +15,7 @@ from support.servers.forked_python import forked_python
 WRITE_FILES = r"""
 deploy/compose/make-env >> .env
 docker compose run --build --rm --no-deps --user "$(id -u):10001" --volume "$PWD:/clone" \
-  --workdir /clone api init site --safeguards --url https://photos.example.org \
+  --workdir /clone api init site --url https://photos.example.org \
   --origin https://example.org --backup s3:s3.example.net/photo-backups
 """
 START = """

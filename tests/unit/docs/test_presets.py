@@ -48,7 +48,7 @@ def test_the_presets_of_the_pages_are_valid() -> None:
     del examples["docs/guides/own-check.md"]  # likewise
     del examples["docs/guides/watermarks.md"]  # it needs a logo, so tests/e2e/manual loads it
     for example in (one for each in examples.values() for one in each):
-        make_site_presets({}, tomllib.loads(example), stages, inherit_gate=False)
+        make_site_presets({}, tomllib.loads(example), stages)
     shop, *_ = examples["docs/reference/presets.md"]
     sizes = make_presets(tomllib.loads(shop), stages).named("shop").stages["resize"]["sizes"]
     assert list(sizes) == [2048, 640]
@@ -62,7 +62,7 @@ def test_the_presets_of_the_pages_are_valid() -> None:
 def test_every_example_of_a_watermark_protects_the_clean_pictures() -> None:
     examples = [example for text in PAGES.values() for example in blocks("toml", text)]
     examples.append((DOCS / "example/presets.toml").read_text())
-    templates = [path.read_text() for path in PACKAGE.glob("tools/init_templates/*/presets.toml")]
+    templates = [path.read_text() for path in PACKAGE.glob("tools/init_templates/presets.toml")]
     examples += [re.sub(r"(?m)^# (?=\S+ = |\[)", "", text) for text in templates]  # uncommented
     presets = [table for example in examples for table in tomllib.loads(example).values()]
     watermarked = [table for table in presets if isinstance(table, dict) and table.get("watermark")]
@@ -73,7 +73,7 @@ def test_every_example_of_a_watermark_protects_the_clean_pictures() -> None:
         # Only reading a file loads a logo, and a text from right to left needs FriBiDi.
         if table["watermark"].pop("image_file", None) or table["watermark"].get("text"):
             table["watermark"]["text"] = "an own text"
-        assert make_site_presets({}, {"a": table}, stages, inherit_gate=False).warnings == ()
+        assert make_site_presets({}, {"a": table}, stages).warnings == ()
 
 
 def test_the_page_states_the_qualities_of_sizes() -> None:
@@ -87,11 +87,11 @@ def test_the_page_states_the_qualities_of_sizes() -> None:
 
 def test_the_guides_extend_the_file_of_a_site_one_after_the_other() -> None:
     stages = {name: load(name) for name in PIPELINE}
-    text = (PACKAGE / "tools/init_templates/0.9/presets.toml").read_text()
+    text = (PACKAGE / "tools/init_templates/presets.toml").read_text()
     for guide in ("build-an-app", "moderation", "text-in-pictures", "blurring"):
         for block in blocks("toml", page(f"guides/{guide}")):
             text = with_presets(text, block)
-            presets = make_site_presets({}, tomllib.loads(text), stages, inherit_gate=False)
+            presets = make_site_presets({}, tomllib.loads(text), stages)
     for name in ("default", "listing", "avatar", "race", "cars"):
         preset = presets.named(name)
         assert preset.gate is Gate.HOLD

@@ -101,11 +101,11 @@ def caller_of(request: web.Request) -> Caller:
 def public_url_for(request: web.Request) -> PublicUrl:
     """Return the URL that makes and signs the picture URLs in the response to *request*.
 
-    With safeguards, the application's own PUBLIC_URL signs nothing for a private photo, because a
-    back end may pass its responses on. So an endpoint that does not call this function is safe.
+    The application's own PUBLIC_URL signs nothing for a private photo, because a back end may pass
+    its responses on. So an endpoint that does not call this function is safe.
     """
     public_url = request.app[PUBLIC_URL]
-    if public_url.signer.signs_private or is_from_back_end(request):
+    if is_from_back_end(request):
         return public_url
     return public_url.signing_private()
 

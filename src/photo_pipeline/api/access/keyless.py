@@ -123,7 +123,7 @@ def _refuse_or_warn(keyless: KeylessAccess) -> None:
             f"this database belongs to {url}, which requires API keys, but this process has none. "
             "Set PHOTO_SETTINGS_FILE to the site's settings.env; with Compose, repair "
             "COMPOSE_FILE with `./photo-pipeline up`. For a developer's copy of the "
-            "database, see docs/reference/safeguards.md#the-database-remembers-its-keys"
+            "database, see docs/reference/access.md#without-keys"
         )
     if keyless.exposed and keyless.defaults.strict:
         raise SettingsError(

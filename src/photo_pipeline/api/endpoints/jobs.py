@@ -44,7 +44,6 @@ from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, JobAction, JobState,
 from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan, stage_named
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import BODY_BYTES, OneOf, matching, read_body, read_query
-from photo_pipeline.settings.safeguards import Safeguard
 
 log = structlog.get_logger()
 
@@ -127,14 +126,13 @@ async def create_job(request: web.Request) -> web.Response:
     if body.action == JobAction.ARCHIVE and not await services.has_archive():
         raise _invalid("no process runs the role archive with PHOTO_ARCHIVE_URL", "action")
     action = JobAction(body.action)
-    safeguards = services.settings.access.active_safeguards
     is_paused = body.state == JobState.PAUSED
     plan, from_stage = _plan_and_first_stage(body, services.plans)
-    if Safeguard.CONFIRM_BROAD_JOB in safeguards and not is_paused:
+    if not is_paused:
         names = term_names(body.photos, services)
         _refuse_broad_undo(action, names)
-        _refuse_broad_preset_change(body.to, names, safeguards)
-    is_exempt = may_select_all(action, body.to, safeguards)
+        _refuse_broad_preset_change(body.to, names)
+    is_exempt = may_select_all(action, body.to)
     confirmation = Confirmation(is_given=is_paused or is_exempt, remedy=_HOW_TO_CONFIRM)
     photos = await photos_of_job(action, body.photos, confirmation, services, now)
     words = ambiguous_words(body.photos, services)
@@ -159,7 +157,6 @@ async def create_job(request: web.Request) -> web.Response:
         deleted_by_job=job_in(body.photos, "deleted_by_job", services),
         hidden_by_job=job_in(body.photos, "hidden_by_job", services),
         undone_claim=photos.undone_claim,
-        obeys_bans=action is JobAction.UNHIDE and Safeguard.BAN_KEEPS_PHOTOS_PRIVATE in safeguards,
         state=JobState(body.state),
         total=0,
         created_at=now,
@@ -182,10 +179,8 @@ def _refuse_broad_undo(action: JobAction, names: set[str]) -> None:
         raise _invalid(f"{danger}. {remedy}. {_HOW_TO_CONFIRM}", "photos")
 
 
-def _refuse_broad_preset_change(
-    to: str | None, names: set[str], safeguards: frozenset[Safeguard]
-) -> None:
-    if may_replace_any_preset(to, names, safeguards):
+def _refuse_broad_preset_change(to: str | None, names: set[str]) -> None:
+    if may_replace_any_preset(to, names):
         danger = (
             "this would replace the preset of each matching photo, and so may publish signed "
             "photos, or remove a blur or a watermark"
@@ -281,12 +276,11 @@ API_DOCS[create_job] = EndpointDoc(
     "`empty_trash` ends the time in the trash, and removes the photos' files for good. Preserved "
     "files stay. It skips a photo that was restored meanwhile, even if it was deleted again, and "
     "the photos of an earlier restore that has not ended, or that fails meanwhile.\n\n"
-    "With `PHOTO_SAFEGUARDS`, these jobs get `400` unless you create them `paused`, and then start "
-    "them with `POST /jobs/{id}`: `delete`, `hide` and `empty_trash` without terms; `unhide` and "
-    "`restore` without `ids`, `id`, or the term that undoes a job. From `0.9`, so does every "
-    "other job without terms, except `reprocess` without `to`. From `0.10`, so does a job with "
-    "`to` but without `preset`, `ids` or `id`, and `unhide` keeps a banned owner's photos private "
-    "unless it undoes a job.\n\n"
+    "These jobs get `400` unless you create them `paused`, and then start them with "
+    "`POST /jobs/{id}`: every job without terms, except `reprocess` without `to`; `unhide` and "
+    "`restore` without `ids`, `id`, or the term that undoes a job; and a job with `to` but without "
+    "`preset`, `ids` or `id`. `unhide` keeps a banned owner's photos private, unless it undoes a "
+    "job.\n\n"
     "`begins_in_s` lets users undo a deletion: the job exists at once, but does nothing "
     "until `begins_at`. `POST /jobs/{id}` with `stopped` cancels it before any photo changes.\n\n"
     "Stored photos stay unchanged until the job reprocesses them, but a photo that has never been "

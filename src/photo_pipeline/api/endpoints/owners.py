@@ -29,7 +29,6 @@ from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.imaging.watermark.logo import MAX_LOGO_BYTES, MAX_LOGO_PIXELS
 from photo_pipeline.settings import MIB
 from photo_pipeline.settings.field_types import Bytes
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.workflows.takedowns import record_ban, record_owner_erasure, unless_unavailable
 
 MAX_QUOTA: Final = 2**53  # the largest integer that every JSON parser reads exactly
@@ -195,17 +194,16 @@ async def put_owner(request: web.Request) -> web.StreamResponse:
     fields = {name: getattr(body, name) for name in body.model_fields_set}
     services = request.app[SERVICES]
     owners = services.stores.owners
-    safeguards = services.settings.access.active_safeguards
     sets_ban = body.max_per_day == 0
     replaces_ban = "max_per_day" in fields and await owners.is_banned(owner)
     if sets_ban:
         fields["banned_at"] = utc_now()
     await owners.put(owner, fields)
-    if sets_ban and Safeguard.BAN_REVOKES_ACCESS in safeguards:
+    if sets_ban:
         await owners.revoke(owner)
     if sets_ban or replaces_ban:  # a repeated ban too, because its first record may be missing
         await record_ban(owner, services.all_stores, services.blobs, lifted=not sets_ban)
-    if sets_ban and Safeguard.BAN_RESTRICTS_NEW_ACCESS in safeguards:
+    if sets_ban:
         await wait_for_uploads(owner, services.stores)
     return await get_owner.handler(request)
 
@@ -240,10 +238,9 @@ API_DOCS[put_owner] = EndpointDoc(
     "Set an owner's name and logo, which watermarks can show, and quotas. A missing field stays "
     "as it is, and `null` removes a value. You can upload photos for an owner without this "
     "request. A quota below the current usage deletes nothing, but refuses further photos.\n\n"
-    "To ban or suspend a user, set `max_per_day` to 0. With `PHOTO_SAFEGUARDS`, that revokes the "
-    "owner's tokens, sessions and upload URLs. From `0.9`, their new tokens can only read, and "
-    "your key's uploads for them are private. From `0.10`, only the undo of a job publishes their "
-    "private photos. Without these rules, your back end must stop acting for the user. "
+    "To ban or suspend a user, set `max_per_day` to 0. That revokes the owner's tokens, sessions "
+    "and upload URLs. Their new tokens can only read, your key's uploads for them are private, and "
+    "only the undo of a job publishes their private photos. "
     "Then create the job `hide` with the term `owner`, and keep its id. To lift the ban, set "
     "`null`, and create the job `unhide` with that id in `hidden_by_job`.",
     parameters=(_OWNER,),

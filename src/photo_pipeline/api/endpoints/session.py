@@ -57,12 +57,6 @@ class CallerDocument(BaseModel):
         description="True if the API has `PHOTO_UNDERSTANDING=search`. Otherwise missing, as it "
         "is for callers without scopes.",
     )
-    safeguards: str | None = Field(
-        None,
-        exclude_if=lambda release: release is None,
-        description="For callers with the `operate` scope: the value of `PHOTO_SAFEGUARDS`, if it "
-        "is `0.9` or later. Otherwise missing.",
-    )
 
 
 @Endpoint("GET /session", PUBLIC, SESSION)
@@ -103,8 +97,6 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
     document = CallerDocument(name=caller.name, scopes=scopes, owner=caller.owner, notice=notice)
     settings = request.app[SERVICES].settings
-    if Scope.OPERATE in scopes and isinstance(settings.access.safeguards, str):  # not `true`
-        document.safeguards = settings.access.safeguards
     if scopes:
         document.trash_s = settings.store.trash_s
         document.search_by_description = settings.work.understanding == "search"

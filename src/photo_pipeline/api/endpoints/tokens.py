@@ -87,7 +87,7 @@ async def create_token(request: web.Request) -> web.Response:
         preset = Sender.of_caller(caller).preset(services.plans, body.preset).name
     ignored_presets = presets_in_query(request)
     if ignored_presets and not body.private:
-        refuse_ignored_presets(ignored_presets, services.plans.presets.named(preset), services)
+        refuse_ignored_presets(ignored_presets, services.plans.presets.named(preset))
     random_part, _ = make_token()
     secret = TOKEN_PREFIX + random_part
     token = StoredToken(
@@ -115,9 +115,8 @@ API_DOCS[create_token] = EndpointDoc(
     "Uploads also get the `creator`, `credit`, `copyright`, `usage_terms`, `batch`, `metadata` and "
     "`private` that you set here. Other values for these fields are ignored, in uploads and in "
     "edits.\n\n"
-    "From `PHOTO_SAFEGUARDS=0.9`, the token of a banned owner can only read, and an upload gets "
-    "`403` if it names a preset that would publish less than the token's. From `0.10`, a public "
-    "upload gets `403` if it names any other preset.",
+    "The token of a banned owner can only read. A public upload gets `403` if it names another "
+    "preset than the token's.",
     body=json_body(
         TokenBody,
         TOKEN_BODY_BYTES,

@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager, suppress
-from functools import partial
 from socket import socket
 from typing import Any, Final
 
@@ -13,7 +12,7 @@ from aiohttp import web
 from photo_pipeline.api.access.control import ACCESS, AccessControl, authorize
 from photo_pipeline.api.access.credential_polls import CREDENTIAL_POLLS, CredentialPolls
 from photo_pipeline.api.access.end_users.owner_slots import OWNER_SLOTS, OwnerSlots, limit_end_users
-from photo_pipeline.api.access.end_users.owner_tokens import IS_BANNED, TOKENS, BanCheck
+from photo_pipeline.api.access.end_users.owner_tokens import IS_BANNED, TOKENS
 from photo_pipeline.api.access.end_users.upload_tokens import KEYRING, UPLOAD_URLS
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.endpoints import all_endpoints
@@ -26,7 +25,6 @@ from photo_pipeline.api.server.picture_middlewares import bypass_lookups, prefer
 from photo_pipeline.api.server.recovery_guard import require_recovery
 from photo_pipeline.api.server.routes import routes, rules
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.api.services.owner_limits import is_restricted_by_ban
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER, UploadLimiter
 from photo_pipeline.http.addresses import local_url
 from photo_pipeline.http.cache_policy import make_private_by_default, set_tag_headers
@@ -73,8 +71,7 @@ def make_app(
     app[UPLOAD_URLS] = services.stores.upload_urls
     app[KEYRING] = app[ACCESS].keyring
     app[TOKENS] = services.stores.tokens
-    is_banned: BanCheck = partial(is_restricted_by_ban, services)
-    app[IS_BANNED] = is_banned
+    app[IS_BANNED] = services.all_stores.owners.is_banned
     app[CREDENTIAL_POLLS] = CredentialPolls(access.keyring, access.sessions, services.all_stores)
     app[SERVICES] = services
     # Report this process's own changes to the photo cache directly, which works without RabbitMQ.

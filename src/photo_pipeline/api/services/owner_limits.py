@@ -17,7 +17,6 @@ from photo_pipeline.domain.owners import daily_counter
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.privacy import hides
 from photo_pipeline.errors import DailyLimitError, EditLimitError, StoreUnavailableError
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.photos import Applied, update_even_in_trash, update_photo
 from photo_pipeline.storage.stores import ScopedStores
 
@@ -78,13 +77,6 @@ class DailyRun:
             return None
         limit = await self.services.stores.owners.max_per_day(self.owner)
         return self.services.settings.http.owner_max_per_day if limit is None else limit
-
-
-async def is_restricted_by_ban(services: Services, owner: str | None) -> bool:
-    """Return whether *owner* may only read, and gets only private photos from the back end."""
-    if Safeguard.BAN_RESTRICTS_NEW_ACCESS not in services.settings.access.active_safeguards:
-        return False
-    return await services.all_stores.owners.is_banned(owner)
 
 
 async def wait_for_uploads(owner: str, stores: ScopedStores) -> None:

@@ -22,7 +22,6 @@ from photo_pipeline.domain.runs.editing import (
 )
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.errors import NotFinishedError
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.sizes import remove_sizes
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
@@ -93,7 +92,7 @@ async def _edit_change(
 ) -> Change:
     at = decision_time(photo)
     edited_photo = with_edit(photo, edit, point, at=at)
-    if must_review_uncovering(photo, edit, services):
+    if loses_cover(photo.edit, edit):
         edited_photo = held_as_uncovered(edited_photo, at)
     return run_edited(
         photo,
@@ -104,12 +103,6 @@ async def _edit_change(
         outdated=edit_files(photo),  # delete the stored file of the previous edit
         at=at,
     )
-
-
-def must_review_uncovering(photo: Photo, edit: PhotoEdit | None, services: Services) -> bool:
-    """Return whether *edit* lacks a region that *photo* has covered, and the site reviews that."""
-    reviews_uncovering = Safeguard.REVIEW_UNCOVERING in services.settings.access.active_safeguards
-    return reviews_uncovering and loses_cover(photo.edit, edit)
 
 
 def start_run(photo: Photo, services: Services) -> None:

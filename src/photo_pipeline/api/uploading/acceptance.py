@@ -28,7 +28,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.control import caller_of, received_at
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.api.services.owner_limits import DailyRun, is_restricted_by_ban
+from photo_pipeline.api.services.owner_limits import DailyRun
 from photo_pipeline.api.services.picture_edits import preset_for_new_picture
 from photo_pipeline.api.services.runs import Ignored, ignored_fields
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
@@ -48,7 +48,6 @@ from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
 from photo_pipeline.http.middleware import METRICS
 from photo_pipeline.http.validation import PRIVATE
 from photo_pipeline.imaging.decode.probe import Probe, probe
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.blobs import Upload, Written, original_key
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from photo_pipeline.storage.photos import find_photo
@@ -85,7 +84,7 @@ async def accept_file(
     upload may have begun with another token, whose rules were weaker. Quotas and daily limits are
     counted later, together with the write that needs them.
     """
-    apply_fixed_fields(form, services)
+    apply_fixed_fields(form)
     if replaces:
         preset = preset_for_replacement(services, sender, replaces)
     else:
@@ -101,8 +100,10 @@ async def preset_for_upload(services: Services, sender: Sender, form: Form) -> P
     """Return the preset for a new photo, unless *sender* may not use it, or may mean another."""
     preset = sender.preset(services.plans, form.preset)
     may_be_mistake = form.ignored_presets and not form.private
-    if may_be_mistake and not await is_restricted_by_ban(services, form.owner):  # else private
-        refuse_ignored_presets(form.ignored_presets, preset, services)
+    if may_be_mistake and not await services.all_stores.owners.is_banned(
+        form.owner
+    ):  # else private
+        refuse_ignored_presets(form.ignored_presets, preset)
     return preset
 
 
@@ -212,7 +213,7 @@ async def receive(
         complete_at = time.perf_counter()
         fingerprint = ""
         if key:  # look for the photo before validation, because presets and limits may change
-            apply_fixed_fields(form, services)  # ignored values may differ in a retry
+            apply_fixed_fields(form)  # ignored values may differ in a retry
             written = await upload.written()
             fingerprint = fingerprint_of(form, written.sha256)
             earlier_photo = await _find_accepted(services, key, fingerprint, sender)
@@ -259,8 +260,7 @@ async def _read_upload(
         max_bytes = min(max_bytes, url.max_bytes)
     limits = FileLimits(max_bytes, services.refused_formats)
     await read_form(request, body, form, upload, limits)
-    if Safeguard.REFUSE_IGNORED_PRIVACY in services.settings.access.active_safeguards:
-        refuse_ignored_privacy(request, form)
+    refuse_ignored_privacy(request, form)
     if url and (form.preset or form.metadata):
         raise errors.InvalidRequestError(
             "the upload URL decides preset and metadata: omit them, and create the URL with them"
@@ -305,7 +305,7 @@ async def _new_photo(
     probed = file.probed
     trace_headers = {name: ",".join(request.headers.getall(name, ())) for name in TRACE_HEADERS}
     is_users_choice = current_end_user() is not None and not form.private_is_fixed
-    is_banned = await is_restricted_by_ban(services, form.owner)
+    is_banned = await services.all_stores.owners.is_banned(form.owner)
     if is_banned and PRIVATE in form.used and not form.private:
         form.ignore(PRIVATE, "the owner is banned, so the photo is private")
     deferred = await _must_defer(services, form)

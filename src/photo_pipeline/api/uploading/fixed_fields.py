@@ -8,17 +8,13 @@ from pydantic import AfterValidator, Field
 
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.access.end_users.permissions import EndUser
-from photo_pipeline.api.services import Services
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, check_metadata
 from photo_pipeline.api.uploading.form import PRESET, Form
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, SENT
-from photo_pipeline.domain.presets.preset import Presets, Serve
-from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.uploads.batch import parse_batch
-from photo_pipeline.errors import InvalidRequestError, PresetNotAllowedError, UnknownPresetError
+from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.http.validation import BODY_BYTES
 from photo_pipeline.imaging.metadata.items import one_line
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.text.user_input import find_word
 
 FIXED_TEXTS: Final = ("creator", "credit", "copyright", "usage_terms")
@@ -55,10 +51,10 @@ FixedPrivate = Annotated[
 ]
 
 
-def apply_fixed_fields(form: Form, services: Services) -> None:
+def apply_fixed_fields(form: Form) -> None:
     """Reset each field that the end user may not write to its fixed value, or else to its default.
 
-    The back end may write everything. A second call changes nothing. Raises PresetNotAllowedError.
+    The back end may write everything. A second call changes nothing.
     """
     user = current_end_user()
     if user is None:
@@ -68,24 +64,6 @@ def apply_fixed_fields(form: Form, services: Services) -> None:
     _apply_fixed_texts(form, user)
     if named_preset and named_preset != form.preset:
         form.note_ignored_preset(PRESET, named_preset)
-        if Safeguard.REFUSE_STRICTER_PRESET in services.settings.access.active_safeguards:
-            _refuse_stricter_preset(named_preset, form, services.plans.presets)
-
-
-def _refuse_stricter_preset(name: str, form: Form, presets: Presets) -> None:
-    """Raise if the ignored preset *name* would have kept pictures from the public."""
-    try:
-        named = presets.named(name)
-    except UnknownPresetError:
-        return
-    fixed = presets.named(form.preset)
-    if form.private or fixed.serve is Serve.SIGNED:
-        return
-    if Stricter.ACCESS in added_restrictions(named, fixed):
-        raise PresetNotAllowedError(
-            f"the token may only upload with the preset {fixed.name}, which would publish more "
-            f"than {named.name}; use a token that was created with the preset {named.name}"
-        )
 
 
 def _reset_fields(form: Form, user: EndUser) -> None:

@@ -1,25 +1,21 @@
-"""Refuse a file that would be public because its choice of a preset is ignored: a safeguard."""
+"""Refuse a file that would be public because its choice of a preset is ignored."""
 
 from collections.abc import Iterable
 from typing import Final
 
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
-from photo_pipeline.api.services import Services
 from photo_pipeline.api.uploading.form import MAX_SHOWN_NAME, NamedPreset
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.errors import InvalidRequestError, PresetNotAllowedError
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.text.user_input import clean, find_word
 
 _REMEDY: Final = "remove it, and send the preset's name as 'preset' with the other fields"
 
 
 def refuse_ignored_presets(
-    ignored: Iterable[NamedPreset], preset: Preset, services: Services, *, remedy: str | None = None
+    ignored: Iterable[NamedPreset], preset: Preset, *, remedy: str | None = None
 ) -> None:
     """Raise if a photo that is not private gets *preset*, although *ignored* names another one."""
-    if Safeguard.REFUSE_IGNORED_PRESET not in services.settings.access.active_safeguards:
-        return
     if preset.serve is Serve.SIGNED:
         return
     for field, value in ignored:

@@ -238,7 +238,7 @@ class LastEdit(BaseModel, frozen=True, extra="ignore"):
     revision: int  # the last revision before the edit
     original_size: Size
     original_released: bool = False  # moderation had released the uncropped picture by then
-    # With safeguards: this or an earlier edit has removed a cover, which only an approval settles.
+    # This or an earlier edit has removed a cover, which only an approval settles.
     uncovered: bool = Field(default=False, exclude_if=lambda uncovered: not uncovered)
     earlier_hash: str | None = None  # of the picture before the edit
     unedited_hash: str | None = None  # of the original

@@ -20,9 +20,7 @@ Tables = Mapping[str, Any]
 _SEPARATORS: Final = (".", ":")  # one of these follows the preset's name in an error
 
 
-def make_site_presets(
-    built_in: Tables, own: Tables, stages: Mapping[str, Stage[Any]], *, inherit_gate: bool
-) -> Presets:
+def make_site_presets(built_in: Tables, own: Tables, stages: Mapping[str, Stage[Any]]) -> Presets:
     """Like ``make_presets``, for the *built_in* presets and the tables of the site's *own* file.
 
     An own preset replaces a built-in one of the same name.
@@ -35,7 +33,7 @@ def make_site_presets(
         own.setdefault(DEFAULT_PRESET, {})
     pairs = {name: without_declined(shared, table) for name, table in own.items()}
     merged = {name: _merged_preset(pair) for name, pair in pairs.items()}
-    result = validate_presets({**built_in, **merged}, stages, inherit_gate=inherit_gate)
+    result = validate_presets({**built_in, **merged}, stages)
     # What the shared table gets wrong alone is reported once, and not for each preset.
     alone = validate_presets({DEFAULT_PRESET: shared}, stages)
     if result.errors:

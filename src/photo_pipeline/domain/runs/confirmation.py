@@ -1,28 +1,23 @@
-"""Decide which jobs need a confirmation on a site with safeguards.
+"""Decide which jobs need a confirmation.
 
 A client confirms a job by creating it paused, and then starting it. The selection of photos refuses
 to select all of them unconfirmed, so ``may_select_all`` lists only the exceptions.
 
-*safeguards* are the site's active rules, and *to* is the new preset of a job.
+*to* is the new preset of a job.
 """
 
 from collections.abc import Collection
 from typing import Final
 
 from photo_pipeline.domain.runs.job import JobAction
-from photo_pipeline.settings.safeguards import Safeguard
 
 UNDO_TERMS: Final = {JobAction.RESTORE: "deleted_by_job", JobAction.UNHIDE: "hidden_by_job"}
 _ID_TERMS: Final = ("ids", "id")
-# With only CONFIRM_BROAD_JOB, these jobs may select all photos.
-_EXEMPT_ACTIONS: Final = (JobAction.REPROCESS, JobAction.ARCHIVE, JobAction.READ_METADATA)
 
 
-def may_select_all(action: JobAction, to: str | None, safeguards: frozenset[Safeguard]) -> bool:
+def may_select_all(action: JobAction, to: str | None) -> bool:
     """Return whether a job needs no confirmation for all photos."""
-    if Safeguard.CONFIRM_JOB_WITHOUT_TERMS in safeguards:
-        return action is JobAction.REPROCESS and not to
-    return action in _EXEMPT_ACTIONS
+    return action is JobAction.REPROCESS and not to
 
 
 def may_undo_too_much(action: JobAction, term_names: Collection[str]) -> bool:
@@ -31,9 +26,7 @@ def may_undo_too_much(action: JobAction, term_names: Collection[str]) -> bool:
     return undo_term is not None and {undo_term, *_ID_TERMS}.isdisjoint(term_names)
 
 
-def may_replace_any_preset(
-    to: str | None, term_names: Collection[str], safeguards: frozenset[Safeguard]
-) -> bool:
+def may_replace_any_preset(to: str | None, term_names: Collection[str]) -> bool:
     """Return whether a job must confirm that it also ends presets which it does not name."""
     names_no_preset = {"preset", *_ID_TERMS}.isdisjoint(term_names)
-    return bool(to) and names_no_preset and Safeguard.CONFIRM_PRESET_CHANGE in safeguards
+    return bool(to) and names_no_preset

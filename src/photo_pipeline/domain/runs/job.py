@@ -130,7 +130,6 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     deleted_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
     hidden_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
     undone_claim: Claim | None = None  # the claim of that job, if no further term limits the undo
-    obeys_bans: bool = Field(default=False, exclude_if=lambda obeys: not obeys)  # a safeguard
     waits_for: int | None = None  # see ``jobs/order.py``
     # `recover` has paused the job, so even its active photos wait until the operator resumes it.
     from_backup: bool = False

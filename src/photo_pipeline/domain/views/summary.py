@@ -102,10 +102,10 @@ def without_reserved(item: PhotoSummary | VisitorPhoto) -> PhotoSummary | Visito
 
 
 def list_item(
-    photo: Photo, public_url: PublicUrl, *, for_visitors: bool, only_kept_texts: bool = False
+    photo: Photo, public_url: PublicUrl, *, for_visitors: bool
 ) -> PhotoSummary | VisitorPhoto:
     if for_visitors:
-        return visitor_photo(photo, public_url, only_kept_texts=only_kept_texts)
+        return visitor_photo(photo, public_url)
     return summary(photo, public_url)
 
 

@@ -12,11 +12,11 @@ from pydantic import Field
 from photo_pipeline.domain import document
 from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.photo import DETECT, Photo
-from photo_pipeline.domain.presets.metadata import FIELDS, Group
+from photo_pipeline.domain.presets.metadata import FIELDS
 from photo_pipeline.domain.presets.stored import StoredStages, kept_groups, renditions_to_blur
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.texts.camera import Camera
-from photo_pipeline.domain.texts.fields import CREATOR, DESCRIPTIONS
+from photo_pipeline.domain.texts.fields import DESCRIPTIONS
 from photo_pipeline.domain.tolerant_model import TolerantModel
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -46,7 +46,7 @@ class VisitorRendition(TolerantModel, frozen=True, extra="ignore"):
 class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
     """A public photo, with only what a public page needs. A text without a value is missing.
 
-    With `PHOTO_SAFEGUARDS`, so is a text from the file that the preset removes from the pictures.
+    So is a text from the file that the preset removes from the pictures.
     """
 
     id: str = Field(description="The photo's id.")
@@ -74,9 +74,7 @@ class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
     score: float | None = _optional("The similarity, in searches with `about` and similar photos.")
 
 
-def visitor_photo(
-    photo: Photo, public_url: PublicUrl, *, only_kept_texts: bool = False
-) -> VisitorPhoto:
+def visitor_photo(photo: Photo, public_url: PublicUrl) -> VisitorPhoto:
     """Return the view of *photo*, which must be ``public``."""
     served = document.rendition_documents(photo, public_url)
     renditions = [each for each in served if not each.reserved]
@@ -91,36 +89,25 @@ def visitor_photo(
         **document.srcsets(photo, renditions, public_url),
         "picture_version": document.picture_version(photo),
         "placeholder": document.placeholder(photo),
-        **visitor_texts(photo, only_kept_texts=only_kept_texts),
+        **visitor_texts(photo),
         "tags": [each["name"] for each in tags],
         "camera": photo.camera,
     }
     return VisitorPhoto.model_validate(fields)
 
 
-def visitor_texts(photo: Photo, *, only_kept_texts: bool) -> dict[str, Any]:
+def visitor_texts(photo: Photo) -> dict[str, Any]:
     """Return the texts that visitors may read. ``queries/visitor_texts.py`` does so in a search."""
     stages = photo.preset.stages
     texts = {name: text for name in PUBLISHED_TEXTS if (text := getattr(photo, name))}
-    hidden = {
-        name
-        for name in texts
-        if not _shows_text_of_file(name, stages, only_kept_texts=only_kept_texts)
-    }
+    hidden = {name for name in texts if not _shows_text_of_file(name, stages)}
     if hidden:  # each use of `layers` builds them anew
         hidden.difference_update(photo.layers.given)
     return {name: text for name, text in texts.items() if name not in hidden}
 
 
-def _shows_text_of_file(name: str, stages: StoredStages, *, only_kept_texts: bool) -> bool:
+def _shows_text_of_file(name: str, stages: StoredStages) -> bool:
     if name in DESCRIPTIONS and renditions_to_blur(stages):
         return False
-    group = required_group(name, only_kept_texts=only_kept_texts)
+    group = FIELDS.get(name)  # None for the date taken
     return group is None or group in kept_groups(stages)
-
-
-def required_group(name: str, *, only_kept_texts: bool) -> Group | None:
-    """Return the metadata that a preset must keep so that visitors get this text of a file."""
-    if only_kept_texts or name == CREATOR:
-        return FIELDS.get(name)  # None for the date taken
-    return None

@@ -21,7 +21,6 @@ from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import open_verified, storage_identity
 from photo_pipeline.running.lifecycle import finish_all
 from photo_pipeline.settings import Settings
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs
 from photo_pipeline.storage.identity.generation import Generation, Generations
@@ -210,8 +209,7 @@ async def _replace_rest(
 ) -> ReplacedFiles:
     archive_url = settings.archive.archive_url
     archive = await open_verified(archive_url, ARCHIVE, database) if archive_url else None
-    reviews_uncovering = Safeguard.REVIEW_UNCOVERING in settings.access.active_safeguards
-    return await replace_files(photos, blobs, archive, reviews_uncovering=reviews_uncovering)
+    return await replace_files(photos, blobs, archive)
 
 
 async def _retry_failed(photos: Photos, blobs: Blobs) -> int:

@@ -14,7 +14,6 @@ from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import AccessSettings, Settings, StoreSettings
-from photo_pipeline.settings.safeguards import LATEST, release_of
 from photo_pipeline.tools.check.finding import Finding, ok, warning
 
 
@@ -72,22 +71,6 @@ def _keys(access: AccessSettings) -> Sequence[ApiKey]:
 def _chooses_presets(key: ApiKey) -> bool:
     is_uploader = Scope.UPLOAD in key.scopes and Scope.REVIEW not in key.scopes
     return is_uploader and key.limits.preset is None
-
-
-async def check_safeguards(access: AccessSettings) -> Finding:
-    if access.safeguards == LATEST:
-        return ok(f"turned on, with the rules of {LATEST}")
-    if access.safeguards:
-        release = release_of(access.safeguards)
-        return ok(
-            f"turned on, with the rules of {release}; PHOTO_SAFEGUARDS={LATEST} is recommended"
-        )
-    if "safeguards" in access.model_fields_set:
-        return ok("turned off")
-    return warning(
-        "there are none, so an ordinary mistake can publish or destroy photos",
-        f"read docs/reference/safeguards.md, and set PHOTO_SAFEGUARDS to {LATEST} or false",
-    )
 
 
 async def check_trash(store: StoreSettings) -> Finding:

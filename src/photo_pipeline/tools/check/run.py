@@ -101,7 +101,6 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
         yield "formats", partial(processing.check_formats, settings.http)
     yield "access", partial(check_access, settings)
     if leads_to_other_machine(settings.http.public_url.text):
-        yield "safeguards", partial(public_site.check_safeguards, settings.access)
         if any_preset(settings, lambda _: True):  # otherwise both would repeat the file's error
             yield "watermark", partial(public_site.check_watermark, settings)
             yield "gate", partial(public_site.check_gate, settings)

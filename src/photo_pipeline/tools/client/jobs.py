@@ -23,7 +23,6 @@ from photo_pipeline.domain.runs.confirmation import (
 )
 from photo_pipeline.domain.runs.job import JobAction
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.settings.safeguards import LATEST, Safeguard, safeguards_of
 from photo_pipeline.text.user_input import find_similar, find_word
 from photo_pipeline.tools.client.connection import Headers, Json, open_service, with_retries
 from photo_pipeline.tools.client.console import (
@@ -75,11 +74,9 @@ def run_job(
     body: Json = {"action": action, "photos": selection}
     body |= {name: value for name, value in fields.items() if value is not None}
     to = fields.get("to")
-    needs_confirmation = partial(_needs_confirmation, JobAction(action), selection, to)
-    is_broad = needs_confirmation(safeguards_of(LATEST))
-    if ask and action == _REPROCESS:  # scripts need --yes only where the site wants a confirmation
-        safeguards = asyncio.run(_read_safeguards(url, headers)) if is_broad else frozenset()
-        ask = needs_confirmation(safeguards)
+    is_broad = _needs_confirmation(JobAction(action), selection, to)
+    if action == _REPROCESS and not is_broad:
+        ask = False
     if ask:
         _require_terminal(action, is_broad=is_broad)
     err = standard_error()
@@ -107,18 +104,13 @@ def run_job(
     return _show_until_finished(url, headers, job, trash_s, as_json=as_json)
 
 
-def _needs_confirmation(
-    action: JobAction,
-    selection: Mapping[str, object],
-    to: str | None,
-    safeguards: frozenset[Safeguard],
-) -> bool:
-    """Return whether a site with these *safeguards* wants a confirmation of the job."""
+def _needs_confirmation(action: JobAction, selection: Mapping[str, object], to: str | None) -> bool:
+    """Return whether the service wants a confirmation of the job."""
     if not selection:
-        return not may_select_all(action, to, safeguards)
+        return not may_select_all(action, to)
     if may_undo_too_much(action, selection):
         return True
-    return may_replace_any_preset(to, selection, safeguards)
+    return may_replace_any_preset(to, selection)
 
 
 def _require_terminal(action: str, *, is_broad: bool) -> None:
@@ -190,20 +182,10 @@ def _confirms(console: Console, question: str) -> bool:
         return False
 
 
-async def _read_session(url: str, headers: Headers) -> Json:
-    async with open_service(url, headers) as service:
-        return await service.call("GET", "session")
-
-
-async def _read_safeguards(url: str, headers: Headers) -> frozenset[Safeguard]:
-    """Return the site's safeguards; none for `true`, which the service does not report."""
-    session = await _read_session(url, headers)
-    return safeguards_of(session.get("safeguards", False))
-
-
 async def _read_trash_s(url: str, headers: Headers) -> float:
     """Return for how long the service can restore a deleted photo; 0 if deletions are final."""
-    session = await _read_session(url, headers)
+    async with open_service(url, headers) as service:
+        session = await service.call("GET", "session")
     return float(session.get("trash_s", 0))
 
 

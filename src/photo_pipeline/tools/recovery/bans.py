@@ -10,11 +10,7 @@ from photo_pipeline.storage.takedown_files import BANS, list_takedowns, with_det
 
 
 async def repeat_bans(
-    missing: MissingTakedowns,
-    sources: MongoTakedownSources,
-    *,
-    dry_run: bool = False,
-    ban_revokes_access: bool = False,
+    missing: MissingTakedowns, sources: MongoTakedownSources, *, dry_run: bool = False
 ) -> list[str]:
     """Ban owners again; return a line for each owner whose limit differed from their record."""
     owners = missing.stores.owners
@@ -34,8 +30,7 @@ async def repeat_bans(
         elif dry_run:
             lines.append(f"owner {owner!r}: would be banned again")
         else:
-            if ban_revokes_access:  # the backup may have tokens that the ban has revoked
-                await owners.revoke(owner)
+            await owners.revoke(owner)  # the backup may have tokens that the ban has revoked
             await owners.put(owner, {"max_per_day": 0, "banned_at": record.at})
             lines.append(f"owner {owner!r}: banned again, with max_per_day 0")
     return lines

@@ -171,9 +171,7 @@ class DocumentRecovery:
         if stored.edit is None or record is None or record.at > stored.at:
             return False
         details = (await with_details(record, self.takedowns.blobs)).details
-        if details.uncovered:
-            return True
-        return self.takedowns.reviews_uncovering and loses_cover(details.edit, stored.edit)
+        return details.uncovered or loses_cover(details.edit, stored.edit)
 
     async def _owner(self, record: UploadRecord | None) -> str | None:
         """Return the recorded owner, unless that owner has been erased since.

@@ -50,9 +50,7 @@ class ReplacedFiles:
     lost: list[Photo] = field(default_factory=list)
 
 
-async def replace_files(
-    photos: Photos, blobs: Blobs, archive: Blobs | None, *, reviews_uncovering: bool = False
-) -> ReplacedFiles:
+async def replace_files(photos: Photos, blobs: Blobs, archive: Blobs | None) -> ReplacedFiles:
     """Copy missing originals, and start runs for missing renditions; ``reconcile`` queues them.
 
     The run of a photo in the trash waits for its restore.
@@ -68,7 +66,7 @@ async def replace_files(
             replaced.originals += 1
         missing_renditions = missing_keys - {photo.original}
         if as_if_restored(photo).status is PhotoStatus.DONE and missing_renditions:
-            change = await _run_again(photo, blobs, reviews_uncovering=reviews_uncovering)
+            change = await _run_again(photo, blobs)
             result = await photos.apply(photo.id, photo.run, change)
             if result.applied:
                 replaced.runs += 1
@@ -94,7 +92,7 @@ async def start_run(photo: Photo, photos: Photos, *, from_stage: str | None = No
     return result.applied
 
 
-async def _run_again(photo: Photo, blobs: Blobs, *, reviews_uncovering: bool) -> Change:
+async def _run_again(photo: Photo, blobs: Blobs) -> Change:
     """Return the change that starts a run; if the storage has a newer edit, apply that edit too."""
     restored = as_if_restored(photo)
     preset = restored.preset
@@ -110,7 +108,7 @@ async def _run_again(photo: Photo, blobs: Blobs, *, reviews_uncovering: bool) ->
         photo, stored.edit, moved_focal_point(photo, stored.edit), at=stored.at
     )
     # The edit has no recovery record, or the photo would have it by now.
-    if reviews_uncovering and loses_cover(photo.edit, stored.edit):
+    if loses_cover(photo.edit, stored.edit):
         edited_photo = held_as_uncovered(edited_photo, stored.at)
     return run_edited(photo, edited_photo, preset=preset, pipeline=pipeline, at=at)
 

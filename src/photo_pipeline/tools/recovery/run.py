@@ -14,7 +14,6 @@ from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import open_verified, storage_identity
 from photo_pipeline.settings import Settings
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.identity.id_files import other_databases
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS
 from photo_pipeline.storage.identity.takedown_count import TakedownCount
@@ -99,12 +98,7 @@ async def recover(
             takedowns=takedowns, usage=OwnerUsage(database), preset=preset, from_backup=from_backup
         )
         return await _repair(
-            database,
-            documents,
-            other_dbs,
-            skipped=len(photo_ids),
-            halted_jobs=halted_jobs,
-            ban_revokes_access=Safeguard.BAN_REVOKES_ACCESS in settings.access.active_safeguards,
+            database, documents, other_dbs, skipped=len(photo_ids), halted_jobs=halted_jobs
         )
 
 
@@ -125,7 +119,6 @@ async def _takedown_recovery(
         plans=plans,
         max_pixels=settings.work.max_pixels,
         hiding_events=settings.broker.hiding_events,
-        reviews_uncovering=Safeguard.REVIEW_UNCOVERING in settings.access.active_safeguards,
     )
 
 
@@ -136,7 +129,6 @@ async def _repair(
     *,
     skipped: int,
     halted_jobs: Sequence[str],
-    ban_revokes_access: bool,
 ) -> int:
     """Run the repairs, print their results, and return the exit status.
 
@@ -167,9 +159,7 @@ async def _repair(
 
     if not other_dbs:  # in a shared storage, unknown parts may belong to another database
         await remove_lost_upload_parts(takedowns.sources, blobs)
-    replaced = await replace_files(
-        photos, blobs, archive, reviews_uncovering=takedowns.reviews_uncovering
-    )
+    replaced = await replace_files(photos, blobs, archive)
     without_vector = await replace_vectors(photos)
     await takedowns.stores.search_progress.begin_generation()  # resynchronizes the search index
 
@@ -182,9 +172,7 @@ async def _repair(
     if archive and backed_up_at and not other_dbs:
         archived = await only_in_archive(archive, takedowns.missing, since=backed_up_at)
     # Repeat the bans only now, because the database knows some owners only from later uploads.
-    bans = await repeat_bans(
-        takedowns.missing, takedowns.sources, ban_revokes_access=ban_revokes_access
-    )
+    bans = await repeat_bans(takedowns.missing, takedowns.sources)
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
     await documents.usage.invalidate()
     # Note that the database has all recorded changes. Do this last: the roles then resume work.

@@ -73,7 +73,6 @@ class TakedownRecovery:
     plans: Callable[[], Plans]  # called only when needed, because it loads the stages
     max_pixels: int
     hiding_events: bool = False
-    reviews_uncovering: bool = False  # a photo that loses a cover waits for a moderator
     unknown_presets: dict[str, str | None] = field(default_factory=dict)
     published: set[str] = field(default_factory=set)
     made_private: set[str] = field(default_factory=set)

@@ -44,8 +44,6 @@ from photo_pipeline.tools.site.questions import add_storage_key, ask, ask_access
 from photo_pipeline.tools.site.refusals import suits_caddy
 from photo_pipeline.tools.site_folder import SETTINGS_FILE
 
-_DEFAULTS_WITHOUT_OPTION: Final = "0.9"  # the command line of that release keeps its meaning
-_LOCAL_DEFAULTS: Final = "0.10"
 _LOCAL_ORIGINS: Final = ("http://localhost:3000",)  # of the manual's web pages
 RABBITMQ_VERSION: Final = "4.4"
 """For a new volume. compose.yml has the series before, because a volume cannot skip a series."""
@@ -57,12 +55,10 @@ _RESTORE: Final = UNFINISHED / "restore"
 _LOST_STORAGE: Final = UNFINISHED / "lost-storage"
 
 
-def install(
-    url: str, origins: Sequence[str], repository: str, storage: str | None, defaults: str | None
-) -> None:
+def install(url: str, origins: Sequence[str], repository: str, storage: str | None) -> None:
     """Ask for the secrets, try them, and only then write the site's files."""
     if SETTINGS.exists():
-        _require_same_site(url, repository, storage, defaults)
+        _require_same_site(url, repository, storage)
         note(f"continuing with the files in {SITE}")
         return
     if not repository.startswith(("s3:", "rest:")):
@@ -71,7 +67,7 @@ def install(
         with reading_setting("--storage"):
             S3Url.parse(storage)
     with new_site_folder() as folder:
-        keys = _write_files(folder, url, origins, repository, defaults or _DEFAULTS_WITHOUT_OPTION)
+        keys = _write_files(folder, url, origins, repository)
         _add_backup_key(folder / BACKUP_FILE)
         settings = EnvFile.read(folder / SETTINGS_FILE)
         if storage:
@@ -91,13 +87,13 @@ def install_local(origins: Sequence[str]) -> None:
     """Write the files of a site that only this machine reaches, without a proxy or a backup."""
     url = f"http://localhost:{_api_port()}"
     if SETTINGS.exists():
-        _require_same_site(LOCAL_URL, "", None, None)
+        _require_same_site(LOCAL_URL, "", None)
         note(f"continuing with the files in {SITE}")
         # The first attempt may have failed because its port was taken.
         replace_file(_REPORT, re.sub(r"http://localhost:\d+", url, _REPORT.read_text()))
         return
     with new_site_folder() as folder:
-        keys = _write_files(folder, url, origins or _LOCAL_ORIGINS, None, _LOCAL_DEFAULTS)
+        keys = _write_files(folder, url, origins or _LOCAL_ORIGINS, None)
         (folder / "Caddyfile").unlink()
         backup = EnvFile.read(folder / BACKUP_FILE)
         backup.set("AWS_ACCESS_KEY_ID", "", comment="The bucket's access key.")
@@ -118,10 +114,10 @@ def _api_port() -> str:
 
 
 def _write_files(
-    folder: Path, url: str, origins: Sequence[str], repository: str | None, defaults: str
+    folder: Path, url: str, origins: Sequence[str], repository: str | None
 ) -> dict[str, str]:
     """Write the files of ``init`` as containers need them, and return the API keys."""
-    keys = write_site(folder, url=url, origins=origins, repository=repository, defaults=defaults)
+    keys = write_site(folder, url=url, origins=origins, repository=repository)
     if not _REPORT.exists():
         _refuse_to_overwrite(file.name for file in folder.iterdir())
     settings = EnvFile.read(folder / SETTINGS_FILE)
@@ -132,17 +128,13 @@ def _write_files(
     return keys
 
 
-def _require_same_site(
-    url: str, repository: str, storage: str | None, defaults: str | None
-) -> None:
+def _require_same_site(url: str, repository: str, storage: str | None) -> None:
     """A repeated command must not ignore a corrected argument."""
     arguments = [
         (SETTINGS, "PHOTO_PUBLIC_URL", url),
         (SETTINGS, STORAGE_URL, storage or ""),
         (BACKUP_SETTINGS, REPOSITORY, repository),
     ]
-    if defaults:
-        arguments.append((SETTINGS, "PHOTO_SAFEGUARDS", defaults))
     for path, name, value in arguments:
         written = EnvFile.read(path).get(name)
         if written.rstrip("/").lower() != value.rstrip("/").lower():

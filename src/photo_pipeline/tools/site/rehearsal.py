@@ -16,7 +16,7 @@ from photo_pipeline.tools.site.clone import note
 from photo_pipeline.tools.site.env_file import EnvFile
 from photo_pipeline.tools.site_folder import SETTINGS_FILE
 
-_FROM_SITE: Final = ("PHOTO_SAFEGUARDS", "PHOTO_TRASH_S", "PHOTO_STORAGE_RESERVE_BYTES")
+_FROM_SITE: Final = ("PHOTO_TRASH_S", "PHOTO_STORAGE_RESERVE_BYTES")
 """The site's settings that a restore needs. All others stay out, because many lead to the site."""
 
 

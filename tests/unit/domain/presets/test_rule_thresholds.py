@@ -18,7 +18,7 @@ SHARED = f"{RULES}detect.rule_thresholds.wreck = 0.5\n"
 
 def shop(shared: str, own: str) -> Preset:
     tables = tomllib.loads(f"{shared}[shop.detect]\n{own}")
-    return make_site_presets({}, tables, STAGES, inherit_gate=False).named("shop")
+    return make_site_presets({}, tables, STAGES).named("shop")
 
 
 def thresholds(preset: Preset) -> dict[str, float]:

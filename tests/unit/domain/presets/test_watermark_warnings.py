@@ -20,7 +20,7 @@ FINE = "resize.quality = 92\n"
 
 
 def read(text: str) -> Presets:
-    return make_site_presets(BUILT_IN, tomllib.loads(text), load_all(), inherit_gate=False)
+    return make_site_presets(BUILT_IN, tomllib.loads(text), load_all())
 
 
 def keys(text: str) -> list[str]:

@@ -110,7 +110,7 @@ API_DOCS[cover_photo] = EndpointDoc(
 )
 API_DOCS[uncover_photo] = EndpointDoc(
     "Show all covered regions again. Like covering, this is an edit that starts another run. "
-    "With `PHOTO_SAFEGUARDS=0.10`, the photo then waits for a moderator, even without a gate. "
+    "The photo then waits for a moderator, even without a gate. "
     "Owners' tokens and moderators can only add regions, so neither can remove the other's.",
     parameters=(ID, IF_MATCH),
     responses=_RESPONSES,

@@ -47,7 +47,6 @@ from photo_pipeline.domain.texts.fields import EDITABLE, EDITABLE_DETAILS, PLAIN
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.imaging.metadata.items import unique_keywords
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.upload_records import update_upload_record
 from photo_pipeline.workflows.takedowns import record_text_names, unless_unavailable
 
@@ -108,7 +107,7 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
         default=False,
         description="True hides the photo at once, in any status. False publishes it as far as its "
         "preset and its verdict allow. A token's false is ignored if a key or a job has hidden the "
-        "photo. With `PHOTO_SAFEGUARDS=0.10`, every false is ignored while the owner is banned.",
+        "photo. Every false is ignored while the owner is banned.",
     )
 
     def merged_into(self, photo: Photo) -> Self:
@@ -227,8 +226,6 @@ async def edit_photo(request: web.Request) -> web.Response:
 
 async def _may_publish(photo: Photo, body: Edits, services: Services) -> bool:
     """Return whether ``private`` may end: not while the present or the next owner is banned."""
-    if Safeguard.BAN_KEEPS_PHOTOS_PRIVATE not in services.settings.access.active_safeguards:
-        return True
     owners = services.all_stores.owners
     return not (await owners.is_banned(photo.owner) or await owners.is_banned(body.owner))
 

@@ -38,7 +38,6 @@ from photo_pipeline.domain.runs.reprocessing import (
 )
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.photos import update_even_in_trash
 from photo_pipeline.text.user_input import clean
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
@@ -59,8 +58,7 @@ class ReprocessBody(BaseModel, frozen=True, extra="forbid"):
     preset: str | None = Field(
         None,
         max_length=100,
-        description="The preset to use from now on. With `PHOTO_SAFEGUARDS=0.10`, an empty name "
-        "keeps the photo's preset; otherwise it means `default`.",
+        description="The preset to use from now on. An empty name keeps the photo's preset.",
     )
     alt_text: str | None = Field(
         None, max_length=MAX_ALT_TEXT_LENGTH, description="Replaces the alt text of the photo."
@@ -72,9 +70,7 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     """Reprocess a photo."""
     body = await read_body(request, ReprocessBody, limit=REPROCESS_BODY_BYTES)
     services = request.app[SERVICES]
-    preset_name = body.preset
-    if Safeguard.EMPTY_NAME_KEEPS_PRESET in services.settings.access.active_safeguards:
-        preset_name = clean(preset_name or "") or None  # an empty name would mean `default`
+    preset_name = clean(body.preset or "") or None  # an empty name would mean `default`
 
     async def decide(photo: Photo) -> list[Change]:
         changes = await start_run(photo)
@@ -83,7 +79,7 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     async def start_run(photo: Photo) -> list[Change]:
         preset = services.plans.usable(current_preset(services.plans.presets, photo, preset_name))
         if not photo.private:
-            refuse_ignored_presets(presets_in_query(request), preset, services)
+            refuse_ignored_presets(presets_in_query(request), preset)
         planned = PlannedPreset(preset=preset, pipeline=services.plans.stages_of(preset))
         label = await label_to_hold(photo, services.stores.blocklist)
         if photo.trash and photo.status is not PhotoStatus.DELETED:

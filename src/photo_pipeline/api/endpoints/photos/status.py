@@ -28,7 +28,6 @@ from photo_pipeline.domain.views.visitor import visitor_photo
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_query
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.photos import RevisionAndOwner
 from photo_pipeline.text.user_input import parse_seconds
 from photo_pipeline.urls.public_url import PublicUrl
@@ -75,8 +74,7 @@ async def _respond_to_visitor(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     photo = await services.stores.photos.get(request.match_info["id"])
     require_public(photo)
-    only_kept_texts = Safeguard.ONLY_KEPT_TEXTS in services.settings.access.active_safeguards
-    view = visitor_photo(photo, request.app[PUBLIC_URL], only_kept_texts=only_kept_texts)
+    view = visitor_photo(photo, request.app[PUBLIC_URL])
     # Not the revision, which also counts reports and other changes that visitors do not see.
     etag = sha256(view.model_dump_json().encode()).hexdigest()[:32]
     response = web.Response(status=304) if _is_cached(request, etag) else json_response(view)

@@ -46,7 +46,6 @@ from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.mongo.access.credentials import Download
 
 LIFETIME: Final = timedelta(hours=1)  # This is long enough to retry an interrupted download.
@@ -72,9 +71,8 @@ class DownloadBody(BaseModel, frozen=True, extra="forbid"):
     )
     all: bool = Field(
         default=False,
-        description="Confirms that `photos` has no terms, and so selects everybody's photos. With "
-        "`PHOTO_SAFEGUARDS=0.9` or later, a key gets `400` without it; tokens and sessions do not "
-        "need it.",
+        description="Confirms that `photos` has no terms, and so selects everybody's photos. "
+        "A key gets `400` without it; tokens and sessions do not need it.",
     )
 
 
@@ -145,12 +143,9 @@ async def _checked_zip(request: web.Request, body: DownloadBody, ambiguous: Sequ
 
 def _confirmation(request: web.Request, body: DownloadBody) -> Confirmation:
     """Only a back end must confirm, because it may pass the file on to one of its users."""
-    access = request.app[SERVICES].settings.access
     may_be_back_end = is_from_back_end(request) or caller_of(request) is ANYBODY
-    must_confirm = Safeguard.CONFIRM_DOWNLOAD_OF_ALL in access.active_safeguards
-    is_exempt = not (must_confirm and may_be_back_end)
     remedy = 'If you mean all photos, send "all": true beside "photos"'
-    return Confirmation(is_given=body.all or is_exempt, remedy=remedy)
+    return Confirmation(is_given=body.all or not may_be_back_end, remedy=remedy)
 
 
 def _zip(request: web.Request, photo_ids: Sequence[str], picture: str, *, only_public: bool) -> Zip:

@@ -85,8 +85,8 @@ _FIELDS: Final[Json] = {
     ),
     "private": {
         "type": "boolean",
-        "description": "Hide the photo: its pictures need a signed URL, a key or a token. With "
-        "`PHOTO_SAFEGUARDS`, an unusable value or a name such as `is_private` gets `400`.",
+        "description": "Hide the photo: its pictures need a signed URL, a key or a token. An "
+        "unusable value or a name such as `is_private` gets `400`.",
         "default": False,
     },
     "background": {

@@ -19,7 +19,6 @@ from photo_pipeline.api.endpoints.uploads.description import REFUSALS, form_body
 from photo_pipeline.api.http.revisions import require_match
 from photo_pipeline.api.services import SERVICES, runs
 from photo_pipeline.api.services.owner_limits import DailyRun, update_within_limits
-from photo_pipeline.api.services.picture_edits import must_review_uncovering
 from photo_pipeline.api.uploading.acceptance import (
     accept_file,
     check_limits,
@@ -41,8 +40,8 @@ from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Candidate, Photo
 from photo_pipeline.domain.runs import replacing, reprocessing
+from photo_pipeline.domain.runs.editing import loses_cover
 from photo_pipeline.domain.runs.new_photo import first_slots
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.blobs import replacement_key
 from photo_pipeline.workflows.takedowns import record_text_names
 
@@ -98,14 +97,12 @@ async def _receive(
 ) -> Candidate:
     """Read the request into *form*, and store its file as a candidate for *photo*."""
     services = request.app[SERVICES]
-    safeguards = services.settings.access.active_safeguards
     limiter = request.app[UPLOAD_LIMITER]
     limits = FileLimits(services.settings.http.max_upload_bytes, services.refused_formats)
     admission = limiter.admit(request.content, request.content_length, sender=sender.slot_holder)
     async with admission as body, services.blobs.upload() as upload:
         await read_form(request, body, form, upload, limits)
-        ignores_privacy = form.private and not photo.private
-        if ignores_privacy and Safeguard.REFUSE_IGNORED_PRIVACY in safeguards:
+        if form.private and not photo.private:
             raise errors.InvalidRequestError(
                 "the field 'private' would be ignored, and the new file would be public; first "
                 'send {"private": true} to PATCH /photos/{id}'
@@ -114,7 +111,7 @@ async def _receive(
         file = await accept_file(services, sender, without_fields, upload, replaces=photo)
         if not photo.private:
             named = [*form.ignored_presets, NamedPreset(PRESET, form.preset or file.preset.name)]
-            refuse_ignored_presets(named, file.preset, services, remedy=_HOW_TO_CHANGE_PRESET)
+            refuse_ignored_presets(named, file.preset, remedy=_HOW_TO_CHANGE_PRESET)
         key = replacement_key(photo.id, form.filename, file.probed.format)
         await upload.commit(key)
     pipeline = services.plans.stages_of(file.preset)
@@ -149,7 +146,7 @@ async def _start_run(request: web.Request, id_: str, file: Candidate, sender: Se
             extra_bytes = file.bytes - photo.bytes
             await services.stores.owners.check_quota(photo.owner, extra_bytes, added=0)
         pipeline = services.plans.stages_of(preset)
-        uncovers = must_review_uncovering(photo, None, services)
+        uncovers = loses_cover(photo.edit, None)
         run_fields = {"preset": preset, "pipeline": pipeline, "uncovers": uncovers}
         candidate = file.model_copy(update=run_fields)
         return [replacing.replacement_requested(photo, candidate)]
@@ -172,9 +169,9 @@ API_DOCS[replace_original] = EndpointDoc(
     "Give a photo that is `done` or `failed` a new original. "
     "The old pictures are served until the new file has passed every stage, and are then deleted. "
     "`edit`, `cover` and `focal_point` are reset, and moderation judges the photo as after an "
-    "edit. A covered photo refuses the file that it already has; with `PHOTO_SAFEGUARDS=0.10`, any "
-    "other file waits for a moderator. If the file is refused or its run fails, the photo stays as "
-    "it was, and `replacement` says why.",
+    "edit. A covered photo refuses the file that it already has, and any other file waits for a "
+    "moderator. If the file is refused or its run fails, the photo stays as it was, and "
+    "`replacement` says why.",
     parameters=(ID, IF_MATCH),
     body=form_body("file", KEEP_TEXTS),
     responses={202: Response("Accepted.", runs.Accepted, STATUS_LOCATION)},

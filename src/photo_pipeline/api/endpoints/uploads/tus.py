@@ -46,7 +46,6 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.path_prefix import PUBLIC_URL, public_path
 from photo_pipeline.http.problems import problem_of
 from photo_pipeline.http.validation import PRIVATE
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.mongo.access.resumable_uploads import (
     IDLE_AFTER_S,
     MAX_UNFINISHED,
@@ -82,8 +81,7 @@ async def create_resumable_upload(request: web.Request) -> web.Response:
         length = _read_length(request)
         form = await read_tus_metadata(request.headers.get("Upload-Metadata", ""))
         read_query_fields(request, form)
-        if Safeguard.REFUSE_IGNORED_PRIVACY in services.settings.access.active_safeguards:
-            refuse_ignored_privacy(request, form)
+        refuse_ignored_privacy(request, form)
         upload = await _new_upload(request, length, form)
         await services.stores.resumable_uploads.add(upload)
         try:
@@ -124,7 +122,7 @@ async def _new_upload(request: web.Request, length: int, form: Form) -> Resumabl
     caller = caller_of(request)
     sender = Sender.of_caller(caller)
     # Refuse early what ``accept_file`` would refuse after the last byte.
-    apply_fixed_fields(form, services)
+    apply_fixed_fields(form)
     preset = await preset_for_upload(services, sender, form)
     form.preset = preset.name
     run = DailyRun(services, sender.owner)

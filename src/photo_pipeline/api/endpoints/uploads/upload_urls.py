@@ -131,7 +131,7 @@ async def create_upload_address(request: web.Request) -> web.Response:
     sender = Sender.of_caller(caller_of(request))
     preset = sender.preset(services.plans, body.preset)
     if not body.private:
-        refuse_ignored_presets(presets_in_query(request), preset, services)
+        refuse_ignored_presets(presets_in_query(request), preset)
     await sender.check_daily_limit(services.stores.upload_counts)
     if body.owner:
         await services.stores.owners.check_quota(body.owner, 1)  # room for at least one byte

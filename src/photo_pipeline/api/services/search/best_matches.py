@@ -125,12 +125,7 @@ class BestMatches:
         items = []
         for match in found.matches[:limit]:
             score = max(match.score, 0.0)  # a photo that only its tag has found may be below 0
-            item = list_item(
-                match.photo,
-                public_url,
-                for_visitors=self.selection.for_visitors,
-                only_kept_texts=self.selection.only_kept_texts,
-            )
+            item = list_item(match.photo, public_url, for_visitors=self.selection.for_visitors)
             items.append(item.model_copy(update={"score": score}))
         if self.selection.public:
             items = [without_reserved(item) for item in items]

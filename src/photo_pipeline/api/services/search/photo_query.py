@@ -30,7 +30,6 @@ from photo_pipeline.domain.uploads.file_names import plain_folder
 from photo_pipeline.errors import InvalidQueryError
 from photo_pipeline.http import validation
 from photo_pipeline.imaging.metadata.items import one_line
-from photo_pipeline.settings.safeguards import Safeguard
 from photo_pipeline.storage.owner_views.photos import narrowed
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.text.user_input import clean, find_word, parse_times, parse_word
@@ -358,7 +357,6 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     any_colour = query.color if match_any else ()
     all_tags = () if match_any else tag_groups
     all_colours = () if match_any else query.color
-    only_kept_texts = Safeguard.ONLY_KEPT_TEXTS in services.settings.access.active_safeguards
     selection = Selection(
         statuses=query.statuses(),
         owners=query.owner or None,
@@ -372,7 +370,6 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         without_alt_text=bool(query.alt_text),
         public=query.public,
         for_visitors=query.for_visitors,
-        only_kept_texts=query.for_visitors and only_kept_texts,
         sha256=tuple(map(str.lower, query.sha256)) or None,
         ids=tuple(map(str.lower, query.id)) or None,
         error=tuple(clean(code).lower().replace("-", "_") for code in query.error) or None,

@@ -1,4 +1,4 @@
-"""Record the public URL at which a site with safeguards requires keys.
+"""Record the public URL at which a site requires keys.
 
 An API that has lost its settings reads the record, and refuses to serve the site without keys.
 """

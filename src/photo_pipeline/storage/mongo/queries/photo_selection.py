@@ -193,9 +193,9 @@ def _visitor_conditions(selection: Selection) -> list[Document]:
         return []
     conditions = [_visible_word(word, selection) for word in selection.words]
     # The creator is the only exact value that a visitor may search for.
-    conditions += [_in_visible_text(CREATOR, keys, selection) for keys in selection.keys]
+    conditions += [_in_visible_text(CREATOR, keys) for keys in selection.keys]
     if selection.without_alt_text:
-        is_readable = readable_condition(ALT_TEXT, only_kept_texts=selection.only_kept_texts)
+        is_readable = readable_condition(ALT_TEXT)
         conditions.append({"$or": [WITHOUT_ALT_TEXT, {"$nor": [is_readable]}]})
     return conditions
 
@@ -203,14 +203,13 @@ def _visitor_conditions(selection: Selection) -> list[Document]:
 def _visible_word(word: str, selection: Selection) -> Document:
     """Return the condition for photos that have *word* in a text or tag that visitors see."""
     keys = [_prefix_pattern(word), *other_numbers(word)]
-    in_texts = [_in_visible_text(name, keys, selection) for name in SEARCHED_TEXTS]
+    in_texts = [_in_visible_text(name, keys) for name in SEARCHED_TEXTS]
     has_label = {TAGS: {"$in": selection.labels.get(word, ())}}
     return {"$or": [*in_texts, _in_source("found", keys), has_label]}
 
 
-def _in_visible_text(name: str, keys: Sequence[object], selection: Selection) -> Document:
-    is_readable = readable_condition(name, only_kept_texts=selection.only_kept_texts)
-    return _in_source(name, keys) | is_readable
+def _in_visible_text(name: str, keys: Sequence[object]) -> Document:
+    return _in_source(name, keys) | readable_condition(name)
 
 
 def _in_source(source: str, keys: Sequence[object]) -> Document:

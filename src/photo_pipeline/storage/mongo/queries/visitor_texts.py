@@ -1,16 +1,15 @@
 """The condition for photos of which visitors may read a text.
 
 This is ``visitor_texts`` as a query; ``tests/integration/stores/test_visitor_texts.py`` tests both
-with the same photos. The result is not stored, because it depends on a setting.
+with the same photos.
 """
 
 from typing import Final
 
-from photo_pipeline.domain.presets.metadata import Group, MetadataParameters
+from photo_pipeline.domain.presets.metadata import FIELDS, Group, MetadataParameters
 from photo_pipeline.domain.presets.plate_guard import GUARDED_PLATES
 from photo_pipeline.domain.stage import ALT_TEXT
 from photo_pipeline.domain.texts.fields import DESCRIPTIONS
-from photo_pipeline.domain.views.visitor import required_group
 from photo_pipeline.storage.mongo.client import Document
 
 _EXISTS: Final[Document] = {"$exists": True}
@@ -28,12 +27,12 @@ _HAS_LEGACY_ALT_TEXT: Final[Document] = {
 }
 
 
-def readable_condition(name: str, *, only_kept_texts: bool) -> Document:
+def readable_condition(name: str) -> Document:
     """Return the condition for photos whose text *name* visitors may read, if it has a value."""
     shows_text_of_file: Document = {}
     if name in DESCRIPTIONS:
         shows_text_of_file |= _NOT_BLURRED
-    if group := required_group(name, only_kept_texts=only_kept_texts):
+    if group := FIELDS.get(name):
         shows_text_of_file |= _keeps(group)
     return {"$or": [shows_text_of_file, *_given_by_client(name)]}
 

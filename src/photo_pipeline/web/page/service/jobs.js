@@ -17,7 +17,7 @@ export async function beginJob(action, chosen, options) {
   // Other actions need a confirmation only without terms, but "all photos" always has the time of the choice as a term.
   const needsConfirmation = action === "unhide" || action === "restore" || Boolean(body.to);
   if (!needsConfirmation) return post("/jobs", body);
-  // A site with safeguards takes the start of a paused job as the confirmation.
+  // The service takes the start of a paused job as the confirmation.
   const job = await post("/jobs", { ...body, state: "paused" });
   return isOver(job) ? job : post(`/jobs/${job.id}`, { state: "running" });
 }
