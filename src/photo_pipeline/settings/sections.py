@@ -93,9 +93,9 @@ class StoreSettings(Section):
     credentials, so that `AWS_ACCESS_KEY_ID` can be the key of the backups."""
     s3_secret_access_key: SecretStr | None = None
     """The secret of `PHOTO_S3_ACCESS_KEY_ID`."""
-    trash_s: Seconds = Field(0, ge=0, le=365 * 86_400)
-    """How long a deleted photo can be restored, such as `7d`. With 0, deletions are final. Only the
-    API reads it. See docs/guides/deletion.md."""
+    trash_s: Seconds = Field(7 * 86_400, ge=0, le=365 * 86_400)
+    """How long a deleted photo can be restored. With 0, deletions are final. Only the API reads it.
+    See docs/guides/deletion.md."""
 
     @model_validator(mode="after")
     def _require_whole_access_key(self) -> Self:
@@ -166,10 +166,10 @@ class HttpSettings(Section):
     owner_max_per_day: int | None = Field(None, ge=0)
     """The `max_per_day` of owners who have none of their own: how many uploads, replacements and
     edits of pictures each may start in a day. Without it, there is no limit."""
-    owner_max_queued: int = Field(0, ge=0, le=10_000)
-    """How many uploads of one owner wait in the queues while the workers are busy, such as 10. The
-    others wait in MongoDB, so that [owners take turns](owners.md#taking-turns). With 0, uploads are
-    processed in the order of their arrival. Give `api` and `reconcile` the same value."""
+    owner_max_queued: int = Field(10, ge=0, le=10_000)
+    """How many uploads of one owner wait in the queues while the workers are busy. The others wait
+    in MongoDB, so that [owners take turns](owners.md#taking-turns). With 0, uploads are processed
+    in the order of their arrival. Give `api` and `reconcile` the same value."""
     min_upload_bytes_per_s: Bytes = Field(1000, ge=0)
     """The minimum average speed of an upload.
 
@@ -214,7 +214,8 @@ class AccessSettings(Section):
     """The key that commands such as `submit` send to the service."""
     signing_secrets: Secrets = Field((), max_length=2)
     """One or two secrets for signed picture URLs, each of at least 16 characters. The first one
-    signs, and both are accepted. Use the same value for all roles."""
+    signs, and both are accepted. Use the same value for all roles. Default: a random secret, which
+    the service keeps in its database."""
     signing_lifetime_s: Seconds = Field(86_400, ge=60, le=30 * 86_400)
     """The longest time for which a signed URL is valid. It is valid for at least half of this time.
     """
