@@ -61,7 +61,7 @@ async def service(
     servers: EmbeddedServers, tmp_path_factory: pytest.TempPathFactory
 ) -> AsyncIterator[Service]:
     space = new_space(servers, tmp_path_factory.mktemp("service"))
-    async with watching_outcomes(space) as watcher, Fleet(space) as fleet:
+    async with watching_outcomes(space) as watcher, Fleet(space, default_gate=True) as fleet:
         api = await fleet.start_api(forked=False)
         processes = await asyncio.gather(*(fleet.start(stage, forked=False) for stage in STAGES))
         workers = dict(zip(STAGES, processes, strict=True))

@@ -38,7 +38,8 @@ async def standing(
     servers: EmbeddedServers, tmp_path_factory: pytest.TempPathFactory
 ) -> AsyncIterator[Fleet]:
     """Run a fleet for all tests that stop no process."""
-    async with Fleet(new_space(servers, tmp_path_factory.mktemp("stream"))) as fleet:
+    space = new_space(servers, tmp_path_factory.mktemp("stream"))
+    async with Fleet(space, default_gate=True) as fleet:
         yield fleet
 
 

@@ -12,9 +12,11 @@ from typing import Final
 
 import structlog
 
+from photo_pipeline.detectors.inference.nsfw_files import unsafe_model_problem
 from photo_pipeline.detectors.text.listed_words import unmatchable_words
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.http.addresses import is_loopback
 from photo_pipeline.roles.presets_file import PresetsFile, make_plans, read_presets_file
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.running.reloading import reloading
@@ -36,6 +38,8 @@ async def following_presets_file(
     path = settings.process.presets_file
     file = read_presets_file(path)
     plans = make_plans(file, settings)
+    if _is_trial(settings):  # the default gate would hold every photo, also the user's first one
+        plans.omit_default_gate_while(lambda: unsafe_model_problem() is not None)
     _log_warnings(plans)
     if path is None:
         yield plans
@@ -45,6 +49,14 @@ async def following_presets_file(
     with health.watching("presets file", reloader.check_loaded, optional=True):
         async with reloading(reloader.check, CHECK_INTERVAL_S):
             yield plans
+
+
+def _is_trial(settings: Settings) -> bool:
+    """Return whether the API serves only a developer's own machine, or an application's tests."""
+    access = settings.access
+    has_access_control = access.api_keys or access.api_keys_file or access.trusted_proxies
+    is_local = is_loopback(settings.http.http_host) and not access.open_to_everybody
+    return settings.is_fixture or (is_local and not has_access_control)
 
 
 def _log_warnings(plans: Plans) -> None:

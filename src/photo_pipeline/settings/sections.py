@@ -436,7 +436,7 @@ class ProcessSettings(Section):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Settings:
-    """All sections."""
+    """All sections. No variable sets ``is_fixture``: only the pytest fixture's process does."""
 
     broker: BrokerSettings
     store: StoreSettings
@@ -448,6 +448,7 @@ class Settings:
     archive: ArchiveSettings
     process: ProcessSettings
     search: SearchSettings = field(default_factory=SearchSettings)
+    is_fixture: bool = False
 
     def retry_delays_s(self, subscriber: str) -> tuple[float, ...]:
         """Return the delays before further attempts of a subscriber; webhooks have their own.
@@ -462,4 +463,6 @@ class Settings:
         return self.broker.retry_delays_s
 
 
-SECTIONS: Final[Mapping[str, type[Section]]] = get_type_hints(Settings)
+SECTIONS: Final[Mapping[str, type[Section]]] = {
+    name: kind for name, kind in get_type_hints(Settings).items() if issubclass(kind, Section)
+}

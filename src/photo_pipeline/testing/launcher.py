@@ -171,7 +171,7 @@ def _launch(service: Service, settings: Mapping[str, str], folder: Path) -> Laun
     return Launch(
         name="photo-pipeline",
         url=service.url,
-        command=[sys.executable, "-m", "photo_pipeline", "--role", "all"],
+        command=[sys.executable, "-m", "photo_pipeline.cli.fixture_process"],
         environment={**inherited, **settings},
         folder=folder,
         database=folder / "photos",

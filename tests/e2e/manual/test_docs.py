@@ -53,7 +53,7 @@ def space(servers: EmbeddedServers, tmp_path_factory: pytest.TempPathFactory) ->
 @pytest.fixture(scope="module")
 async def fleet(space: Space, tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[Fleet]:
     """Run the workers for all pages, and load the samples as ``make run`` does."""
-    async with Fleet(space) as fleet:
+    async with Fleet(space, default_gate=True) as fleet:
         models = UNDERSTANDING | {"PHOTO_OCR_MODEL": str(ocr_model_folder())}
         await fleet.start("workers,search,reconcile", environment=models)
         async with reading(fleet, tmp_path_factory.mktemp("samples")) as reader:
@@ -392,7 +392,7 @@ async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> Non
     folder = tmp_path / "reader"
     folder.mkdir()
     incidents, leak = page("guides/handle-incidents").split("## A leaked key")
-    fleet = Fleet(new_space(servers, tmp_path))
+    fleet = Fleet(new_space(servers, tmp_path), default_gate=True)
     async with fleet, reading_guides(fleet, folder) as reader:
         await fleet.start("workers,reconcile")
         await reader.follow(incidents)

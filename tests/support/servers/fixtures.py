@@ -12,6 +12,7 @@ from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.tools.embedded import rabbitmq, rabbitmq_node
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
+from support.paths import ROOT
 from support.servers.external_broker import BROKER_VARIABLE, servers_with_broker
 from support.servers.memory_folder import memory_folder
 from support.servers.postgres import Postgres, postgres_servers
@@ -20,6 +21,8 @@ from support.servers.s3 import S3Server, s3_server
 
 LONG_TICK_INTERVAL = "[{rabbit, [{quorum_tick_interval, 120000}]}].\n"
 """Each test leaves 17 queues, and by default each of them costs RabbitMQ CPU time every 5 s."""
+WITH_DEFAULT_GATE = (ROOT / "tests/smoke", ROOT / "tests/e2e/manual")
+"""The tests of the main job and of the manual run with the presets that a new user has."""
 NO_SPINNING = {"ERL_ZFLAGS": "+sbwtdio none +S 1:1 +SDio 2"}
 """Spinning and many threads speed up RabbitMQ on an idle machine, but here they only cost CPU."""
 
@@ -122,7 +125,7 @@ async def s3_fleet(s3_space: Space) -> AsyncIterator[Fleet]:
 
 
 @pytest.fixture
-async def fleet(space: Space) -> AsyncIterator[Fleet]:
+async def fleet(space: Space, request: pytest.FixtureRequest) -> AsyncIterator[Fleet]:
     """Run role processes that end with the test."""
-    async with Fleet(space) as fleet:
+    async with Fleet(space, default_gate=request.path.parent in WITH_DEFAULT_GATE) as fleet:
         yield fleet

@@ -39,6 +39,7 @@ from support.servers.template import ForkedProcess, fork_command
 from support.waiting import DEADLINE_S, until
 
 DEBUG = {"PHOTO_LOG_LEVEL": "debug"}
+NO_GATE = {"PHOTO_PRESETS_FILE": str(Path(__file__).with_name("no_gate.toml"))}
 READ_AFTER_IMPORTS = ("PHOTO_", "AWS_", "HF_", "SSL_CERT_", "XDG_CACHE_HOME", "no_proxy")
 """A fork can have its own values of these variables. Only aiohttp reads SSL_CERT_… on import, so a
 test of webhooks with a private CA needs a process that is not forked."""
@@ -155,10 +156,14 @@ class Served(Protocol):
 
 
 class Fleet:
-    """The role processes of one test, and an HTTP client for them."""
+    """The role processes of one test, and an HTTP client for them.
 
-    def __init__(self, space: Space) -> None:
+    A process without a presets file or settings file gets NO_GATE, except with *default_gate*.
+    """
+
+    def __init__(self, space: Space, *, default_gate: bool = False) -> None:
         self._space = space
+        self._default_gate = default_gate
         self._processes: list[RoleProcess] = []
         self._ports = own_ports()
         # The OpenAPI document must describe every response that a test gets.
@@ -205,6 +210,8 @@ class Fleet:
         log = self._space.storage.parent / f"{roles.replace(',', '-')}-{port}.log"
         log.parent.mkdir(parents=True, exist_ok=True)
         changes = {**self._space.environment, **(environment or {})}
+        if not self._default_gate and "PHOTO_SETTINGS_FILE" not in changes:
+            changes = NO_GATE | changes
         if host:
             changes |= {"PHOTO_HEALTH_HOST": host.address, "PHOTO_HTTP_HOST": host.address}
         knows_open_nsfw = (source / "photo_pipeline/detectors/inference/nsfw_files.py").exists()

@@ -10,9 +10,8 @@ from photo_pipeline.tools.check.report import CheckReport
 from photo_pipeline.tools.check.run import checks
 from photo_pipeline.tools.check.settings_list import list_settings
 
-SUBJECTS = ("watermark", "gate", "caching", "trash")
+SUBJECTS = ("watermark", "caching", "trash")
 PURGED = {"PHOTO_PURGE_URLS": "http://127.0.0.1:6092"}
-HASH = "0" * 64
 GATED = 'default = { gate = "hold", watermark = false }'
 
 
@@ -41,19 +40,6 @@ async def test_decisions_get_no_warning(tmp_path: Path, watermark: str, trash_s:
 
 
 @pytest.mark.parametrize(
-    ("key", "warns"),
-    [
-        ("site upload,read", True),
-        ("site upload,read preset=default", False),
-        ("admin upload,review", False),
-        ("reader read", False),
-    ],
-)
-async def test_key_that_can_avoid_the_gate_gets_a_warning(tmp_path, key, warns) -> None:
-    assert ("gate" in await warnings(tmp_path, GATED, PHOTO_API_KEYS=f"{key} {HASH}")) is warns
-
-
-@pytest.mark.parametrize(
     ("presets", "variables", "warns"),
     [
         (GATED, PURGED, True),
@@ -61,7 +47,8 @@ async def test_key_that_can_avoid_the_gate_gets_a_warning(tmp_path, key, warns) 
         (GATED, PURGED | {"PHOTO_GATED_MAX_AGE_S": "1d"}, False),
         (GATED, PURGED | {"PHOTO_GATED_MAX_AGE_S": "0"}, False),
         (GATED, {}, False),
-        ("", PURGED, False),
+        ("", PURGED, True),
+        ('default.gate = "off"', PURGED, False),
     ],
 )
 async def test_cdn_that_may_keep_nothing_gets_a_warning(tmp_path, presets, variables, warns):

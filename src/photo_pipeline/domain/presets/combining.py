@@ -63,7 +63,7 @@ def preset_before_detection(own: Preset, new: Preset) -> Preset:
     if any(checks[name] != parameters for name, parameters in own_stages.items()):
         # A stage cannot run with two sets of parameters, so a moderator must decide.
         checks[_DETECT] = {**checks[_DETECT], "review": 0.0}
-    return _changed(_with_checks(new, checks), gate=stronger_gate(own, new))
+    return _with_checks(new, checks).changed(gate=stronger_gate(own, new))
 
 
 def preset_in_trash(own: Preset, new: Preset) -> Preset:
@@ -73,7 +73,7 @@ def preset_in_trash(own: Preset, new: Preset) -> Preset:
     preset = _with_restrictions(new, own)
     has_other_renditions = preset.stages.get(_RESIZE) != new.stages.get(_RESIZE)
     if has_other_renditions or withholds_more(new, preset):
-        return _changed(preset, serve=Serve.SIGNED)
+        return preset.changed(serve=Serve.SIGNED)
     return preset
 
 
@@ -102,12 +102,12 @@ def _with_both(own: Preset, of_job: Preset) -> Preset:
     for limit in (own, of_job):
         preset = narrowed(preset, limit)
         if withholds_more(limit, preset):
-            preset = _changed(preset, serve=Serve.SIGNED)
+            preset = preset.changed(serve=Serve.SIGNED)
     return preset
 
 
 def _named_after(named: Preset, preset: Preset) -> Preset:
-    return _changed(preset, name=named.name, description=named.description)
+    return preset.changed(name=named.name, description=named.description)
 
 
 def combinations(new: Preset, earlier_presets: Iterable[Preset]) -> Iterator[Preset]:
@@ -115,7 +115,7 @@ def combinations(new: Preset, earlier_presets: Iterable[Preset]) -> Iterator[Pre
     for own in earlier_presets:
         restricted = _with_restrictions(new, own)
         yield restricted
-        yield _changed(restricted, serve=Serve.SIGNED)  # in the trash of release 0.7.0
+        yield restricted.changed(serve=Serve.SIGNED)  # in the trash of release 0.7.0
         presets = [new, preset_before_detection(own, new), _named_after(new, _with_both(own, new))]
         if new.serve is Serve.SIGNED:  # it keeps its name after an older job
             presets.append(_named_after(new, _with_both(new, own)))
@@ -133,8 +133,7 @@ def _with_restrictions(new: Preset, own: Preset) -> Preset:
     base = _with_own_stages(new, own) if withholds_more(own, new) else new
     for other in (own, new):
         base = _with_blurring(base, other)
-    return _changed(
-        _with_checks(base, checks_of(new) or checks_of(own)),
+    return _with_checks(base, checks_of(new) or checks_of(own)).changed(
         gate=stronger_gate(own, new),
         serve=Serve.SIGNED if Serve.SIGNED in (own.serve, new.serve) else Serve.PUBLIC,
         on_demand=own.on_demand and new.on_demand,
@@ -150,7 +149,7 @@ def _with_blurring(base: Preset, other: Preset) -> Preset:
     parameters = {**base.stages[_DETECT], **dict.fromkeys(missing, renditions)}
     if BLUR_FACES in missing:
         parameters = _with_face_search(parameters, other.stages[_DETECT])
-    return _changed(base, stages={**base.stages, _DETECT: parameters})
+    return base.changed(stages={**base.stages, _DETECT: parameters})
 
 
 def _with_own_stages(new: Preset, own: Preset) -> Preset:
@@ -164,7 +163,7 @@ def _with_own_stages(new: Preset, own: Preset) -> Preset:
     if _WATERMARK in stages and _WATERMARK in new.stages:
         look = new.stages[_WATERMARK]
         stages[_WATERMARK] = _mixed(look, stages[_WATERMARK], _WATERMARKED_PICTURES)
-    return _changed(own, name=new.name, description=new.description, stages=stages)
+    return own.changed(name=new.name, description=new.description, stages=stages)
 
 
 def _with_added_renditions(own: Preset, new: Preset) -> Preset:
@@ -174,8 +173,7 @@ def _with_added_renditions(own: Preset, new: Preset) -> Preset:
     if not own_names or not own_names < new_names:
         return own
     added = sorted(new_names - own_names)
-    return _changed(
-        own,
+    return own.changed(
         stages={**own.stages, _RESIZE: new.stages[_RESIZE]},
         withheld=[*own.withheld, *added],
         reserved=[*own.reserved, *added] if _RESIZE in own.reserved_stages else own.reserved,
@@ -196,8 +194,7 @@ def _with_checks(base: Preset, checks: StoredStages) -> Preset:
 
     # *base* does not say what these stages read, so nobody gets the pictures that they may make.
     foreign = [name for name in reviewing if reviewing[name] != base.stages.get(name)]
-    return _changed(
-        base,
+    return base.changed(
         stages=stages,
         left_out=[name for name in base.left_out if name not in stages],
         withheld_stages=list(dict.fromkeys([*base.withheld_stages, *foreign])),
@@ -231,8 +228,3 @@ def _mixed(
     """Return *parameters*, but with the values that *others* has for these *names*."""
     kept = {name: value for name, value in parameters.items() if name not in names}
     return kept | {name: others[name] for name in names if name in others}
-
-
-def _changed(preset: Preset, **fields: Any) -> Preset:
-    # `model_copy` would keep the cached version.
-    return Preset.model_validate(preset.model_dump() | fields)

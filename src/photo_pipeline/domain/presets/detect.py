@@ -37,13 +37,13 @@ _MinScore = Annotated[
 ]
 _OMIT_EMPTY: Final = Field(exclude_if=lambda value: not value)
 
-MAX_PHRASES: Final = 200
+MAX_PHRASES: Final = 400
 """Limits rules and extra tags together, because the worker sends their vectors with each photo."""
 MAX_PHRASE_LENGTH: Final = 200  # characters; the model reads about 50 words
 RULE_NAME: Final = re.compile(r"\w[\w -]{0,63}")
 
 CONTACT_KINDS: Final = ("phone", "email", "url", "handle")
-MAX_REVIEW_WORDS: Final = 500  # every photo stores its preset
+MAX_REVIEW_WORDS: Final = 1000  # every photo stores its preset
 
 PhraseVectors = Mapping[str, str] | str
 """The vector of each phrase (float16, in hexadecimal digits), or why there are none."""
@@ -181,7 +181,7 @@ class DetectParameters(Parameters):
     """Your own tags to look for, in addition to the vocabulary."""
     rules: Annotated[Mapping[str, Sequence[str]], BeforeValidator(parse_rules), _OMIT_EMPTY] = {}
     """Your own moderation rules, such as `rules.weapon = ["a gun"]`. A gate holds photos that match
-    a phrase. Rules and extra tags can have 200 phrases in total."""
+    a phrase. Rules and extra tags can have 400 phrases in total."""
     rule_thresholds: Annotated[
         Mapping[str, float], BeforeValidator(_parse_rule_thresholds), _OMIT_EMPTY
     ] = {}
@@ -202,7 +202,7 @@ class DetectParameters(Parameters):
     review_text: Annotated[Sequence[str], BeforeValidator(_parse_contact_kinds), _OMIT_EMPTY] = ()
     """The contact details for which a gate holds a photo: `phone`, `email`, `url` or `handle`."""
     review_words: Annotated[Sequence[str], BeforeValidator(_parse_review_words), _OMIT_EMPTY] = ()
-    """Up to 500 words or phrases for which a gate holds a photo. They match whole words, whatever
+    """Up to 1000 words or phrases for which a gate holds a photo. They match whole words, whatever
     their case and accents."""
     review_stages: Annotated[tuple[str, ...], _OMIT_EMPTY] = ()
     """Your own stages, for whose flags a gate holds a photo. They must run before `detect`."""

@@ -1,17 +1,18 @@
-"""What a preset takes away from the table ``["*"]``, on purpose or by accident.
+"""How a preset's own lines change the table ``["*"]``, where they do more than replace a value.
 
-The functions take the tables as the file has them, so they find a key in any spelling.
+A preset loses a shared check only by asking for that. The functions take the tables as the file has
+them, so they find a key in any spelling.
 """
 
-import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, NamedTuple
 
 from pydantic import ValidationError
 
 from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.domain.presets.preset import is_usual
 from photo_pipeline.domain.presets.spelling import respell
-from photo_pipeline.domain.presets.warnings import PresetWarning
+from photo_pipeline.domain.stage import Stage
 from photo_pipeline.text.user_input import find_word
 
 _Keys = tuple[str, ...]  # the path of a value in a preset's table
@@ -19,11 +20,11 @@ _Keys = tuple[str, ...]  # the path of a value in a preset's table
 _RULES: Final = ("detect", "rules")
 _THRESHOLDS: Final = ("detect", "rule_thresholds")
 _MIN_RULE: Final = ("detect", "min_rule")
+_REVIEW_STAGES: Final = ("detect", "review_stages")
 _LOGO: Final = ("watermark", "image")  # reading the file turns a path in `image_file` into `image`
 _LOGO_FILE: Final = ("watermark", "image_file")
 _TEXT: Final = ("watermark", "text")
 _CHECK_LISTS: Final = ("review_text", "review_words", "review_stages")
-_BARE_KEY: Final = re.compile(r"[\w-]+", re.ASCII)  # TOML needs quotes around any other key
 
 
 class TablePair(NamedTuple):
@@ -33,11 +34,19 @@ class TablePair(NamedTuple):
     own: Any
 
 
-def without_declined(shared: Any, own: Any) -> TablePair:
+def tables_to_merge(shared: Any, own: Any, stages: Mapping[str, Stage[Any]]) -> TablePair:
+    """Return both tables in the form in which each value of *own* can replace the shared one."""
+    tables = _without_declined(shared, own)
+    return TablePair(_without_higher_thresholds(tables), _with_shared_entries(tables, stages))
+
+
+def _without_declined(shared: Any, own: Any) -> TablePair:
     """Remove the shared logo and the shared rules that *own* declines, and the declining lines.
 
-    A declined rule takes its shared threshold with it.
+    A watermark's own text declines the logo. A declined rule takes its shared threshold with it.
     """
+    if _value(own, _TEXT):
+        shared = _without(shared, _LOGO)
     for logo in (_LOGO, _LOGO_FILE):
         if _value(own, logo) is False:
             shared = _without(shared, _LOGO)
@@ -66,58 +75,55 @@ def _declines(value: Any) -> bool:
     return value is False or value == []
 
 
-def override_warnings(name: str, tables: TablePair) -> Iterator[PresetWarning]:
-    """Yield a warning for each check or text that the preset *name* probably loses by accident."""
-    own_lists = _check_lists(tables.own)
-    for key, shared_entries in _check_lists(tables.shared).items():
-        own_key = find_word(key, own_lists)
-        if own_key is None:
+def _without_higher_thresholds(tables: TablePair) -> Any:
+    """Return the shared table without the thresholds that are above the preset's ``min_rule``."""
+    shared, own = tables
+    if _value(own, _MIN_RULE) is None:
+        return shared
+    min_rule = _parsed(own, "min_rule")
+    for rule, threshold in _parsed(shared, "rule_thresholds").items():
+        if threshold > min_rule:
+            shared = _without(shared, (*_THRESHOLDS, rule))
+    return shared
+
+
+def _with_shared_entries(tables: TablePair, stages: Mapping[str, Stage[Any]]) -> Any:
+    """Return the own table, in which each list of checks with a new entry has the shared ones too.
+
+    A list without a new entry stays as it is, because it is meant to drop the others.
+    """
+    shared, own = tables
+    for keys in _paths_of_check_lists(shared):
+        shared_entries = _entries(shared, keys)
+        own_entries = _entries(own, keys)
+        if not _missing(own_entries, shared_entries):
             continue
-        dropped = _missing(shared_entries, own_lists[own_key])
-        added = _missing(own_lists[own_key], shared_entries)
-        if dropped and added:  # a list that only drops entries is meant to
-            others = f" and {len(dropped) - 1} more" if len(dropped) > 1 else ""
-            yield PresetWarning(
-                key=f"{name}.detect.{own_key}",
-                problem='this list replaces the list in ["*"], '
-                f"so the preset does not check for {dropped[0]!r}{others}",
-                remedy="repeat the shared entries in this list",
-            )
-    yield from _threshold_warnings(name, tables)
-    inherits_logo = _value(tables.shared, _LOGO) and not _value(tables.own, _LOGO)
-    if inherits_logo and _value(tables.own, _TEXT):
-        yield PresetWarning(
-            key=f"{name}.watermark.text",
-            problem='the logo in ["*"] is drawn instead of this text',
-            remedy="add watermark.image = false to this preset, or remove the text",
-        )
+        dropped = _missing(shared_entries, own_entries)
+        if keys == _REVIEW_STAGES:
+            dropped = [name for name in dropped if _runs_stage(tables, name, stages)]
+        own = _with(own, keys, [*dropped, *own_entries])
+    return own
 
 
-def _threshold_warnings(name: str, tables: TablePair) -> Iterator[PresetWarning]:
-    """Yield a warning for each inherited threshold that is above the preset's own ``min_rule``."""
-    if _value(tables.own, _MIN_RULE) is None:
-        return
-    min_rule = _parsed(tables.own, "min_rule")
-    for rule, threshold in _parsed(tables.shared, "rule_thresholds").items():
-        is_inherited = _value(tables.own, (*_THRESHOLDS, rule)) is None
-        if is_inherited and threshold > min_rule:
-            key = rule if _BARE_KEY.fullmatch(rule) else f'"{rule}"'
-            yield PresetWarning(
-                key=f"{name}.detect.min_rule",
-                problem=f'the threshold {threshold:g} in ["*"] overrides it for the rule {rule!r}, '
-                f"so the preset passes photos that {min_rule:g} would hold",
-                remedy=f"add detect.rule_thresholds.{key} = {min_rule:g} to this preset",
-            )
+def _runs_stage(tables: TablePair, name: str, stages: Mapping[str, Stage[Any]]) -> bool:
+    for table in (tables.own, tables.shared):
+        parameters = _value(table, (name,))
+        if parameters is not None:
+            return parameters is not False
+    return name in stages and is_usual(name, stages[name])
 
 
-def _check_lists(table: Any) -> dict[str, Sequence[str]]:
-    """Return the lists of checks in *table*, by their keys below ``detect``."""
-    lists: dict[str, Sequence[str]] = {}
+def _paths_of_check_lists(table: Any) -> Iterator[_Keys]:
     for key in _CHECK_LISTS:
-        lists[key] = _parsed(table, key)
-    for name, phrases in _parsed(table, "rules").items():
-        lists[f"rules.{name}"] = phrases
-    return lists
+        yield "detect", key
+    for rule in _parsed(table, "rules"):
+        yield *_RULES, rule
+
+
+def _entries(table: Any, keys: _Keys) -> Sequence[str]:
+    """Return the list of checks at *keys*, which is empty if *table* has no valid one."""
+    _, key, *rule = keys
+    return _value(_parsed(table, key), tuple(rule)) or ()
 
 
 def _parsed(table: Any, key: str) -> Any:
@@ -153,3 +159,11 @@ def _without(table: Any, keys: _Keys) -> Any:
     if len(keys) > 1:
         return {**table, found: _without(table[found], keys[1:])}
     return {key: value for key, value in table.items() if key != found}
+
+
+def _with(table: Any, keys: _Keys, value: Any) -> Any:
+    """Return a copy of *table*, which has a value at *keys*, with that value replaced."""
+    if not keys:
+        return value
+    found = find_word(keys[0], table)
+    return {**table, found: _with(table[found], keys[1:], value)}

@@ -1,6 +1,6 @@
 """Check presets against the installed stages, and predict renditions."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from typing import Any
 
@@ -16,13 +16,29 @@ from photo_pipeline.errors import DetectionUnavailableError
 class Plans:
     """All presets, and the stages that run them.
 
-    A reload replaces ``presets``, so callers must not keep a reference to that attribute.
+    A reload or a downloaded model changes ``presets``, so callers must not keep a reference to it.
     """
 
     def __init__(self, presets: Presets, stages: Mapping[str, Stage[Any]]) -> None:
-        self.presets = presets
         self.load_error: str | None = None  # why the last reload has failed, if it has
+        self._presets = presets
         self._stages = stages
+        self._lacks_model: Callable[[], bool] | None = None
+
+    @property
+    def presets(self) -> Presets:
+        if self._lacks_model and self._lacks_model():
+            return self._presets.without_default_gate
+        self._lacks_model = None  # looking for the model takes a millisecond
+        return self._presets
+
+    @presets.setter
+    def presets(self, presets: Presets) -> None:
+        self._presets = presets
+
+    def omit_default_gate_while(self, lacks_model: Callable[[], bool]) -> None:
+        """Give no preset the default gate, until *lacks_model* returns False for the first time."""
+        self._lacks_model = lacks_model
 
     @property
     def pipeline(self) -> tuple[str, ...]:

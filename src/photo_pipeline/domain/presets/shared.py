@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
 from photo_pipeline.domain.names import DEFAULT_PRESET, OWN_PRESETS
-from photo_pipeline.domain.presets.overrides import TablePair, override_warnings, without_declined
+from photo_pipeline.domain.presets.overrides import TablePair, tables_to_merge
 from photo_pipeline.domain.presets.preset import Preset, Presets, validate_presets
 from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.presets.watermark_warnings import watermark_warnings
@@ -31,7 +31,7 @@ def make_site_presets(built_in: Tables, own: Tables, stages: Mapping[str, Stage[
         raise InvalidPresetError(f'{OWN_PRESETS}: must be one table, with the header ["*"]')
     if shared:
         own.setdefault(DEFAULT_PRESET, {})
-    pairs = {name: without_declined(shared, table) for name, table in own.items()}
+    pairs = {name: tables_to_merge(shared, table, stages) for name, table in own.items()}
     merged = {name: _merged_preset(pair) for name, pair in pairs.items()}
     result = validate_presets({**built_in, **merged}, stages)
     # What the shared table gets wrong alone is reported once, and not for each preset.
@@ -40,10 +40,14 @@ def make_site_presets(built_in: Tables, own: Tables, stages: Mapping[str, Stage[
         errors = (_attributed(error, alone.errors, own) for error in result.errors)
         raise InvalidPresetError("; ".join(dict.fromkeys(errors)))
     warnings = _attributed_warnings(result.warnings, alone.warnings, own)
-    for name, pair in pairs.items():
-        warnings += override_warnings(name, pair)
     warnings += _watermark_warnings(result.presets, merged, own)
-    return Presets(result.presets, warnings, own_names=own, has_shared_lines=bool(shared))
+    return Presets(
+        result.presets,
+        warnings,
+        own_names=own,
+        has_shared_lines=bool(shared),
+        gated_by_default=result.gated_by_default,
+    )
 
 
 def _watermark_warnings(

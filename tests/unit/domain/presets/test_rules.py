@@ -58,7 +58,7 @@ def test_unused_parameters_and_vectors_are_not_stored() -> None:
         ("rules.weapon = [7]", "rules: weapon: must be a list of texts"),
         (f'rules.weapon = "{"x" * 201}"', "weapon: a text must have at most 200 characters"),
         ('rules."$a.b" = "a gun"', "a name has up to 64 letters"),
-        (f"extra_tags = {[str(n) for n in range(201)]}", "at most 200 phrases"),
+        (f"extra_tags = {[str(n) for n in range(401)]}", "at most 400 phrases"),
         ('extra_tags = "yak"\ndetectors = ["faces"]', "extra_tags needs the detector tags"),
         ('review_codes = true\ndetectors = ["unsafe"]', "review_codes needs the detector codes"),
     ],

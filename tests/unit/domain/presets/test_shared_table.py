@@ -6,11 +6,14 @@ from pathlib import Path
 
 import pytest
 
+from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.preset import Presets
+from photo_pipeline.domain.presets.shared import make_site_presets
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import read_settings
 from support.paths import ROOT
+from support.presets import STAGES
 
 CHECKS = 'gate = "hold"\nwatermark = false\ndetect.review_text = ["phone"]\n'
 AVATAR = "[avatar]\nresize.sizes = [256]\n"
@@ -46,7 +49,7 @@ def test_only_own_presets_get_the_shared_lines(read) -> None:
     [
         ("detect.min_face = 0.8", CHECKS + "detect.min_face = 0.8"),
         ("detect = true", CHECKS),
-        ('Detect.Review-Text = ["url"]', CHECKS.replace("phone", "url")),
+        ('Detect.Review-Text = ["url"]', CHECKS.replace('"phone"', '"phone", "url"')),
         ("detect.review_text = []", 'gate = "hold"\nwatermark = false'),
         ('GATE = "off"\ndetect = false', "watermark = false\ndetect = false"),
         ('watermark.text = "A"', CHECKS.replace("watermark = false", 'watermark.text = "A"')),
@@ -140,7 +143,7 @@ VALUES = {
     "watermark.unmarked": ["served", "withheld"],
     "detect.review": [0.1, 0.3],
     "detect.review_text": [["phone"], ["phone", "url"]],
-    "detect.rules.weapons": [["a gun"], ["a knife"]],
+    "detect.rules.weapons": [["a gun"], ["a gun", "a knife"]],
     "detect.rules.drugs": [["pills"]],
 }
 
@@ -179,35 +182,54 @@ LOGO = f'["*"]\nwatermark.image_file = "{ROOT}/docs/pictures/logo.png"\n'
 LOGO += 'watermark.unmarked = "served"\n'
 
 
-@pytest.mark.parametrize(
-    ("line", "key", "dropped"),
-    [
-        ('detect.review_words = ["replica"]', "review_words", "'casino' and 1 more"),
-        ('Detect.Review-Words = "Casino, replica"', "review_words", "'bet'"),
-        ('detect.review_text = ["email", "URL"]', "review_text", "'phone'"),
-        ('detect.rules.Weapon = ["a gun", "a sword"]', "rules.Weapon", "'a knife'"),
-    ],
-)
-def test_list_that_adds_and_drops_checks_gets_a_warning(read, line, key, dropped) -> None:
-    (warning,) = read(f"{LISTS}[bags]\n{line}").warnings
-
-    assert warning.key == f"bags.detect.{key}"
-    assert warning.problem.endswith(f"does not check for {dropped}")
+def detection(presets: Presets, name: str) -> DetectParameters:
+    return DetectParameters.model_validate(presets.named(name).stages["detect"])
 
 
 @pytest.mark.parametrize(
-    "line",
+    ("line", "result"),
     [
-        "detect.review_words = []",
-        'detect.review_words = ["BET"]',
-        'detect.review_words = ["replica", "bet", "Casino"]',
-        'detect.rules.pet = ["a cat"]',
-        "detect.rules.weapon = []",
-        'gate = "off"\ndetect = false',
+        ('detect.review_words = ["replica"]', 'detect.review_words = "casino, bet, replica"'),
+        ('Detect.Review-Words = "Casino, fake"', 'detect.review_words = "bet, Casino, fake"'),
+        ('detect.review_text = ["email", "URL"]', 'detect.review_text = "phone, email, url"'),
+        ('detect.rules.Weapon = ["a gun", "a bow"]', 'detect.rules.Weapon = "a knife,a gun,a bow"'),
     ],
 )
-def test_subset_or_superset_gets_no_warning(read, line) -> None:
-    assert read(f"{LISTS}[bags]\n{line}").warnings == ()
+def test_list_with_a_new_entry_is_added_to_the_shared_list(read, line, result) -> None:
+    presets = read(f"{LISTS}[bags]\n{line}\n[complete]\n{result}")
+
+    assert detection(presets, "bags") == detection(presets, "complete")
+    assert presets.warnings == ()
+
+
+@pytest.mark.parametrize("words", [[], ["BET"], ["replica", "bet", "Casino"]])
+def test_subset_or_superset_replaces_the_shared_list(read, words) -> None:
+    presets = read(f"{LISTS}[bags]\ndetect.review_words = {words}")
+
+    assert list(detection(presets, "bags").review_words) == words
+
+
+def test_two_lists_of_the_former_maximum_length_can_be_added(read) -> None:
+    def lines(word: str) -> str:
+        words = [f"{word} {number}" for number in range(500)]
+        return f"detect.review_words = {words}\ndetect.rules.things = {words[:200]}\n"
+
+    bags = detection(read(f'["*"]\n{lines("shared")}[bags]\n{lines("own")}'), "bags")
+
+    assert (len(bags.review_words), len(bags.rules["things"])) == (1000, 400)
+
+
+@pytest.mark.parametrize(
+    ("lines", "listed"), [({}, ("vision", "logos")), ({"vision": False}, ("logos",))]
+)
+def test_added_review_stage_keeps_the_shared_ones_that_run(lines, listed) -> None:
+    stages = {"logos": STAGES["vision"], **STAGES}
+    shared = {"vision": True, "detect": {"review_stages": ["vision"]}}
+    own = {"logos": True, "detect": {"review_stages": ["logos"]}, **lines}
+
+    presets = make_site_presets({}, {"*": shared, "bags": own}, stages)
+
+    assert detection(presets, "bags").review_stages == listed
 
 
 @pytest.mark.parametrize(
@@ -237,48 +259,30 @@ def test_declining_a_misspelt_rule_is_refused(read, value) -> None:
 THRESHOLD = f"{RULES}detect.rule_thresholds.weapon = 0.5\n"
 
 
-@pytest.mark.parametrize("line", ["detect.min_rule = 0.1", 'Detect.Min-Rule = "0.1"'])
-def test_shared_threshold_above_the_own_min_rule_gets_a_warning(read, line) -> None:
-    presets = read(f"{THRESHOLD}[shop]\n[strict]\n{line}")
-
-    (warning,) = presets.warnings
-    assert warning.key == "strict.detect.min_rule"
-    assert warning.remedy == "add detect.rule_thresholds.weapon = 0.1 to this preset"
-    assert presets.named("strict").stages["detect"]["rule_thresholds"] == {"weapon": 0.5}
-
-
-@pytest.mark.parametrize("rule", ["weapon", "hard drugs", "pu\u00f1al"])
-def test_line_in_the_remedy_ends_the_threshold_warning(read, rule) -> None:
-    shared = f'["*"]\ndetect.rules."{rule}" = ["a thing"]\ndetect.rule_thresholds."{rule}" = 0.5\n'
-    text = f"{shared}watermark = false\n[strict]\ndetect.min_rule = 0.1\n"
-    (warning,) = read(text).warnings
-
-    presets = read(text + warning.remedy.removeprefix("add ").removesuffix(" to this preset"))
-
-    assert presets.warnings == ()
-    assert presets.named("strict").stages["detect"]["rule_thresholds"] == {rule: 0.1}
-
-
 @pytest.mark.parametrize(
-    "lines",
+    ("lines", "threshold"),
     [
-        "detect.min_tag = 0.1",
-        "detect.min_rule = 0.5",
-        "detect.min_rule = 0.7",
-        "detect.min_rule = 0.1\ndetect.Rule-Thresholds.Weapon = 0.5",
-        "detect.min_rule = 0.1\ndetect.rules.weapon = false",
-        "detect.min_rule = 0.1\ndetect.rules = false",
+        ("detect.min_rule = 0.1", 0.1),
+        ('Detect.Min-Rule = "0.1"', 0.1),
+        ("detect.min_rule = 0.7", 0.5),
+        ("detect.min_tag = 0.1", 0.5),
+        ("detect.min_rule = 0.1\ndetect.Rule-Thresholds.Weapon = 0.6", 0.6),
     ],
 )
-def test_threshold_that_loosens_nothing_by_accident_gets_no_warning(read, lines) -> None:
-    assert read(f"{THRESHOLD}[strict]\n{lines}").warnings == ()
+def test_lower_threshold_applies_unless_the_preset_names_the_rule(read, lines, threshold) -> None:
+    presets = read(f"{THRESHOLD}[shop]\n[strict]\n{lines}")
+
+    assert detection(presets, "strict").threshold_of("weapon") == threshold
+    assert detection(presets, "shop").threshold_of("weapon") == 0.5
+    assert presets.warnings == ()
 
 
-def test_text_that_the_shared_logo_replaces_gets_a_warning(read) -> None:
+def test_own_text_replaces_the_shared_logo(read) -> None:
     presets = read(f'{LOGO}[proof]\nwatermark.text = "PROOF"\n[shop]\nwatermark.tile = true')
 
-    assert [warning.key for warning in presets.warnings] == ["proof.watermark.text"]
-    assert presets.named("proof").stages["watermark"]["image"]
+    assert not presets.named("proof").stages["watermark"].get("image")
+    assert presets.named("proof").stages["watermark"]["text"] == "PROOF"
+    assert presets.named("shop").stages["watermark"]["image"]
 
 
 @pytest.mark.parametrize("key", ["image", "image_file", "Image-File"])
