@@ -124,7 +124,7 @@ class Erase:
             of_owner=job.owner_hash is not None,
             batch=photo.erasure.batch if photo.erasure else photo.batch,
             by_owner=job.by_owner,
-            in_archive=not job.by_owner and await self.had_archive(),
+            in_archive=await self.had_archive(),
             error=why_kept and f"the photo storage keeps versions: {why_kept}",
         )
         await stores.erasures.erase_photo(photo, erasure)

@@ -144,7 +144,7 @@ class Archive:
 
         With ``erases``, also remove the copies of a photo that is permanently deleted.
         """
-        if photo.fully_erased or (self.erases and may_remove_files(photo)):
+        if photo.erasure or (self.erases and may_remove_files(photo)):
             await self.archive.delete_under(archived_folder(photo))
             log.info("archive.erased", photo_id=photo.id)
 

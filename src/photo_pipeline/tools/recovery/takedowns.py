@@ -380,7 +380,7 @@ class TakedownRecovery:
             job=NO_JOB,
             by_owner=not is_full_erasure,
             batch=photo.erasure.batch if photo.erasure else photo.batch,
-            in_archive=is_full_erasure and self.had_archive,
+            in_archive=self.had_archive,
         )
         owner = None if is_full_erasure else photo.owner
         erased_photo = photo.model_copy(update={"owner": owner, "erasure": erasure})
