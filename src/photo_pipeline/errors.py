@@ -416,9 +416,10 @@ class PresetNotAllowedError(PermanentError, http_status=403):
 
 
 class QuotaExceededError(PermanentError, http_status=403):
-    """The photo would exceed its owner's quota of photos or bytes.
+    """The photo would exceed its owner's quota of photos or bytes, or with the trash twice that.
 
-    Remedy: Delete photos, or raise the quota with `PUT /owners/{owner}`.
+    Remedy: Delete photos or empty the trash, as the message says. Or raise the quota with
+    `PUT /owners/{owner}`.
     """
 
 

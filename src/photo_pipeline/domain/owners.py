@@ -12,6 +12,9 @@ from photo_pipeline.errors import QuotaExceededError
 
 MAX_OWNER_BYTES: Final = 16 * 1024  # the limit of every form field
 MAX_NAME_LENGTH: Final = 1000  # characters; the same limit as for a photo's creator
+QUOTAS_WITH_TRASH: Final = 2
+"""An owner's photos and trash together may use this many times the quota. Without a bound, an owner
+could fill the storage by uploading and deleting."""
 
 OWNER_MEANS: Final = "Your id for the user who owns the photo. Null if the photo has no owner."
 
@@ -42,17 +45,37 @@ def daily_counter(owner: str) -> str:
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """A number of photos and the size of their originals; both are negative for a decrease."""
+    """A number of photos and the size of their originals."""
 
     photos: int = 0
     bytes: int = 0
 
 
-def usage_changes(size: int, before: str | None, after: str | None) -> dict[str, Usage]:
+@dataclass(frozen=True, slots=True)
+class UsageChange:
+    """What a write adds to an owner's photos and to the owner's trash; a decrease is negative."""
+
+    photos: int = 0
+    bytes: int = 0
+    trash: Usage = Usage()
+    is_upload: bool = False  # only an upload needs room beside the trash
+
+
+def upload_of(size: int) -> UsageChange:
+    """Return the usage change of a new photo with *size* bytes."""
+    return UsageChange(1, size, is_upload=True)
+
+
+def replacement_of(extra_bytes: int) -> UsageChange:
+    """Return the usage change of a new file that has *extra_bytes* more than the old file."""
+    return UsageChange(0, extra_bytes, is_upload=True)
+
+
+def usage_changes(size: int, before: str | None, after: str | None) -> dict[str, UsageChange]:
     """Return the usage changes when a photo of *size* bytes moves from one owner to another."""
     if before == after:
         return {}
-    changes = ((after, Usage(1, size)), (before, Usage(-1, -size)))
+    changes = ((after, UsageChange(1, size)), (before, UsageChange(-1, -size)))
     return {owner: usage for owner, usage in changes if owner is not None}
 
 
@@ -75,6 +98,7 @@ class StoredOwner(BaseModel, frozen=True, extra="ignore", populate_by_name=True)
     max_per_day: int | None = None
     banned_at: datetime | None = None  # when `max_per_day` was last set to 0
     usage: Usage = Usage()
+    trash: Usage = Usage()  # see ``domain/removal/owners_trash.py``
     holds: tuple[QuotaHold, ...] = ()
 
     @property
@@ -83,24 +107,46 @@ class StoredOwner(BaseModel, frozen=True, extra="ignore", populate_by_name=True)
         now = clock.now()
         return {hold.photo: hold.bytes for hold in self.holds if hold.until > now}
 
-    def refusal(
-        self, size: int, pending: Usage | None = None, added: int = 1
-    ) -> QuotaExceededError | None:
-        """Return the error if *added* more photos with *size* bytes would exceed a quota.
+    def refusal(self, change: UsageChange, pending: Usage) -> QuotaExceededError | None:
+        """Return the error if *change* would exceed a quota.
 
         *pending* is the usage of unfinished uploads, which counts as already used.
         """
-        pending = pending or Usage()
-        photo_count = self.usage.photos + pending.photos
-        used_bytes = self.usage.bytes + pending.bytes
+        used = Usage(self.usage.photos + pending.photos, self.usage.bytes + pending.bytes)
+        reason = self._exceeded_quota(change, used)
+        if reason is None and change.is_upload:
+            reason = self._exceeded_with_trash(change, used)
+        if reason is None:
+            return None
         note = f"; this includes unfinished uploads ({pending.photos})" if pending.photos else ""
-        if added and self.max_photos is not None and photo_count >= self.max_photos:
-            return QuotaExceededError(
-                f"the owner has {photo_count} photos, and max_photos is {self.max_photos}{note}"
-            )
-        if self.max_bytes is not None and used_bytes + size > self.max_bytes:
-            return QuotaExceededError(
-                f"the photo does not fit: the owner has {used_bytes} bytes, and max_bytes is "
-                f"{self.max_bytes}{note}"
+        return QuotaExceededError(reason + note)
+
+    def _exceeded_quota(self, change: UsageChange, used: Usage) -> str | None:
+        if change.photos and _exceeds(used.photos + change.photos, self.max_photos):
+            return f"the owner has {used.photos} photos, and max_photos is {self.max_photos}"
+        if _exceeds(used.bytes + change.bytes, self.max_bytes):
+            return (
+                f"the photo does not fit: the owner has {used.bytes} bytes, and max_bytes is "
+                f"{self.max_bytes}"
             )
         return None
+
+    def _exceeded_with_trash(self, change: UsageChange, used: Usage) -> str | None:
+        trash = self.trash
+        all_photos = used.photos + trash.photos + change.photos
+        if change.photos and _exceeds(all_photos, self.max_photos, QUOTAS_WITH_TRASH):
+            return (
+                f"empty the trash first: the owner has {used.photos} photos, and {trash.photos} in "
+                f"the trash; the limit for both is twice the max_photos of {self.max_photos}"
+            )
+        all_bytes = used.bytes + trash.bytes + change.bytes
+        if _exceeds(all_bytes, self.max_bytes, QUOTAS_WITH_TRASH):
+            return (
+                f"empty the trash first: the owner has {used.bytes} bytes, and {trash.bytes} in "
+                f"the trash; the limit for both is twice the max_bytes of {self.max_bytes}"
+            )
+        return None
+
+
+def _exceeds(amount: int, quota: int | None, quotas: int = 1) -> bool:
+    return quota is not None and amount > quotas * quota

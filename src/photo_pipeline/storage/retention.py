@@ -45,9 +45,6 @@ class Retention(Protocol):
     async def end_emptying(self, tombstone: Photo) -> None:
         """Make the photo GONE. If there is an archive, add the id to ``emptied``."""
 
-    async def limit_trash(self, owner: str, max_photos: int | None, max_bytes: int | None) -> None:
-        """Make the oldest photos in the trash of *owner* RETAINED, until it meets the limits."""
-
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
         """Revoke the owner's right to restore a photo that the owner has deleted."""
 

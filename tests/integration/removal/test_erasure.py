@@ -11,7 +11,7 @@ import pytest
 from photo_pipeline.api.services.erasure import start_owner_erasure
 from photo_pipeline.domain.actor import NOBODY
 from photo_pipeline.domain.changes import photo_edited
-from photo_pipeline.domain.owners import Usage
+from photo_pipeline.domain.owners import upload_of
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, JobAction, JobState, StoredJob
 from photo_pipeline.jobs.erasure import NO_ARCHIVE_ROLE, Erase, erase_from_archive
@@ -109,7 +109,7 @@ async def test_photo_given_away_meanwhile_is_skipped(erase: Erase) -> None:
 
 async def test_erasure_waits_for_an_upload_past_its_last_check(erase: Erase) -> None:
     stores, begin = erase.stores, utc_now()
-    async with stores.owners.reserve("upload", {"ada": Usage(1, 1)}) as reservation:
+    async with stores.owners.reserve("upload", {"ada": upload_of(1)}) as reservation:
         starting = asyncio.create_task(start_owner_erasure("ada", stores, NOBODY))
         await until(lambda: stores.owners.revoked_since("ada", begin))
         reservation.applied = bool(await add_photo(stores))

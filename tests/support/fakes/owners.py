@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager
 from typing import Any
 
-from photo_pipeline.domain.owners import StoredOwner, Usage
+from photo_pipeline.domain.owners import StoredOwner, UsageChange
 from photo_pipeline.storage.mongo.owners.usage import Reservation
 from support.fakes.missing_queries import WithoutQueries
 
@@ -36,7 +36,7 @@ class FakeOwners(WithoutQueries):
 
     @asynccontextmanager
     async def reserve(
-        self, photo_id: str, changes: Mapping[str, Usage]
+        self, photo_id: str, changes: Mapping[str, UsageChange]
     ) -> AsyncIterator[Reservation]:
         assert not changes, "quotas need MongoDB"
         yield Reservation()

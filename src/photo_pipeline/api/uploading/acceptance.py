@@ -38,7 +38,7 @@ from photo_pipeline.api.uploading.idempotency import REPLAYED, fingerprint_of, i
 from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.sender import Sender
-from photo_pipeline.domain.owners import owner_hash, usage_changes
+from photo_pipeline.domain.owners import owner_hash, upload_of
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.removal.blocklist import Likeness
@@ -357,7 +357,7 @@ async def _store(
     """
     services = request.app[SERVICES]
     stores = services.stores
-    usage = usage_changes(photo.bytes, before=None, after=photo.owner)
+    usage = {} if photo.owner is None else {photo.owner: upload_of(photo.bytes)}
     if await _owner_erased(request, photo):  # reserving quota would recreate the erased owner
         raise errors.OwnerErasedError
     await sender.count(stores.upload_counts)

@@ -8,9 +8,10 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any, Final
 
-from photo_pipeline.domain.changes import Change, claims_noted
+from photo_pipeline.domain.changes import Change, claims_noted, same_preservation
 from photo_pipeline.domain.claims import OWNER, Claim, Claims, JobRef, only
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.removal.owners_trash import Changes, leaving_trash
 
 NO_CLAIMS: Final = dict.fromkeys(("deleted_by", "deletion_job", "deleted_again_at"))
 
@@ -61,8 +62,11 @@ def deletion_claims_changes(tombstone: Photo, claims: Claims) -> list[Change]:
         return []
     sets = claim_fields(claims)
     expects: dict[str, Any] = {"erasure": None}
+    usage: Changes = {}
     if tombstone.trash and tombstone.trash.by_owner and claims.parties != (OWNER,):
         sets["trash.by_owner"] = False
         expects["trash.by_owner"] = True  # emptying may remove the whole field meanwhile
+        expects |= same_preservation(tombstone)
+        usage = leaving_trash(tombstone, usage)
     change = claims_noted(tombstone, sets, before, claims)
-    return [replace(change, expects={**change.expects, **expects})]
+    return [replace(change, expects={**change.expects, **expects}, usage=usage)]

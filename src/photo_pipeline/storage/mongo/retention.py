@@ -11,12 +11,14 @@ from typing import Final
 
 from pymongo import ASCENDING, IndexModel
 
+from photo_pipeline.domain.owners import Usage, UsageChange
 from photo_pipeline.domain.photo import CLOSED, ErasureScope, Photo, Preservation, utc_now
 from photo_pipeline.domain.removal.trash import SAVED_FIELDS
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.installation.state import MongoSubscriberUses
+from photo_pipeline.storage.mongo.owners.usage import IN_OWNERS_TRASH, OwnerUsage
 from photo_pipeline.storage.mongo.queries.paging import read_pages
 
 UNTIL: Final = "trash.until"
@@ -48,6 +50,7 @@ class MongoRetention:
     def __init__(self, database: Database) -> None:
         self._photos = database["photos"]
         self._subscribers = MongoSubscriberUses(database)
+        self._usage = OwnerUsage(database)
 
     async def ensure_indexes(self) -> None:
         await client.create_indexes(self._photos, _INDEXES)
@@ -56,7 +59,7 @@ class MongoRetention:
         return self._ids({UNTIL: {"$lte": now}, **_unpreserved(now)}, UNTIL)
 
     async def begin_emptying(self, tombstone: Photo) -> bool:
-        if not await client.update_one(self._photos, _in_trash(tombstone), _RETAIN):
+        if not await self._uncount(_in_trash(tombstone), _RETAIN):
             return False
         unpreserved = _in_trash(tombstone) | _unpreserved(utc_now())
         return await client.update_one(self._photos, unpreserved, {"$unset": {"trash.fields": ""}})
@@ -73,7 +76,7 @@ class MongoRetention:
             "$set": {"preservation": preservation.model_dump()},
             "$max": {"updated_at": preservation.at},  # so that ``reconcile`` checks its record
         }
-        return await client.update_one(self._photos, has_files, update)
+        return await self._uncount(has_files, update)
 
     async def defer_erasure(self, tombstone: Photo, scope: ErasureScope) -> bool:
         preserved = _in_trash(tombstone) | {PRESERVED_UNTIL: {"$gt": utc_now()}}
@@ -87,32 +90,10 @@ class MongoRetention:
             update["$set"] = {_EMPTIED: True}
         await client.update_one(self._photos, _in_trash(tombstone), update)
 
-    async def limit_trash(self, owner: str, max_photos: int | None, max_bytes: int | None) -> None:
-        if max_photos is None and max_bytes is None:
-            return
-        owners_trash = {"owner": owner, **BY_OWNER}
-        group = {"_id": None, "photos": {"$sum": 1}, "bytes": {"$sum": "$bytes"}}
-        pipeline: list[Document] = [{"$match": owners_trash}, {"$group": group}]
-        while True:  # end the time of the oldest photo, until the rest fits the limits
-            with client.mongo_errors():
-                # Find the oldest photo before counting. Concurrent calls that see the same excess
-                # then choose the same photo, instead of one photo each.
-                oldest = await self._photos.find_one(
-                    owners_trash, ["_id"], sort=[(UNTIL, ASCENDING)]
-                )
-                sums = await self._photos.aggregate(pipeline).to_list(1)
-            if oldest is None or not sums:
-                return
-            too_many = max_photos is not None and sums[0]["photos"] > max_photos
-            too_large = max_bytes is not None and sums[0]["bytes"] > max_bytes
-            if not (too_many or too_large):
-                return
-            await client.update_one(self._photos, oldest | owners_trash, _RETAIN)
-
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
         # A change in the trash raises the revision, but only another deletion has another run.
         same_deletion = {"_id": tombstone.id, "run": tombstone.run, **BY_OWNER}
-        await client.update_one(self._photos, same_deletion, WITHDRAW_FROM_OWNER)
+        await self._uncount(same_deletion, WITHDRAW_FROM_OWNER)
 
     def emptied(self) -> AsyncIterator[str]:
         return self._ids({_EMPTIED: True})
@@ -131,6 +112,24 @@ class MongoRetention:
     async def forget_former_original(self, photo_id: str, key: str) -> None:
         update = {"$pull": {"former_originals": {"original": key}}}
         await client.update_one(self._photos, {"_id": photo_id}, update)
+
+    async def _uncount(self, matching: Document, update: Document) -> bool:
+        """Apply an *update* after which a photo does not count in its owner's trash.
+
+        Return whether a photo matched. Retry if it enters or leaves that trash meanwhile.
+        """
+        uncounted = matching | {"$nor": [IN_OWNERS_TRASH]}
+        while not await client.update_one(self._photos, uncounted, update):
+            found = await client.find_one(self._photos, matching, ["owner", "bytes"])
+            if found is None:
+                return False
+            changes = {found.get("owner", ""): UsageChange(trash=Usage(-1, -found["bytes"]))}
+            async with self._usage.reserve(found["_id"], changes) as reservation:
+                counted = matching | found | IN_OWNERS_TRASH
+                reservation.applied = await client.update_one(self._photos, counted, update)
+            if reservation.applied:
+                break
+        return True
 
     async def _ids(self, matching: Document, order: str = "_id") -> AsyncIterator[str]:
         async for page in read_pages(self._photos, matching, [(order, ASCENDING)], []):

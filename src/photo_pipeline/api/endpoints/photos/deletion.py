@@ -59,7 +59,9 @@ async def delete_photo(request: web.Request) -> web.Response:
     by_owner = actor.by_owner
     trash = None if erase else new_trash(services.settings.store.trash_s, by_owner=by_owner)
     result = await mark_deleted(services.stores.photos, photo_id, trash, actor)
-    photo = await _update_trash(result.photo, services, erase=erase, by_owner=by_owner)
+    photo = result.photo
+    if erase and photo.trash:
+        photo = await _end_time_in_trash(photo, services)
     if result.applied:
         log.info("photo.deleted", photo_id=photo.id)
         services.publish(photo)
@@ -79,25 +81,13 @@ async def delete_photo(request: web.Request) -> web.Response:
     return json_response(deleted, status=202)
 
 
-async def _update_trash(photo: Photo, services: Services, *, erase: bool, by_owner: bool) -> Photo:
-    """Update the trash for the deleted *photo*, and return the photo with the result.
-
-    This also runs for a repeated deletion, which may ask for erasure.
-    """
-    if photo.trash is None:
-        return photo
-    retention = services.all_stores.photos.retention
-    if erase:
-        await retention.begin_emptying(photo)
-    elif not by_owner:
-        return photo
-    elif owner := await services.stores.owners.get(photo.owner or ""):
-        # Keep the owner's trash within the owner's quotas, by dropping its oldest photos.
-        await retention.limit_trash(owner.id, owner.max_photos, owner.max_bytes)
-    current = await services.stores.photos.get(photo.id)
-    # These updates keep the revision. A newer revision comes from another request, such as a
+async def _end_time_in_trash(tombstone: Photo, services: Services) -> Photo:
+    """Make a restore of *tombstone* impossible, and return the photo with the result."""
+    await services.all_stores.photos.retention.begin_emptying(tombstone)
+    current = await services.stores.photos.get(tombstone.id)
+    # That update keeps the revision. A newer revision comes from another request, such as a
     # restore, and does not belong in the response to this deletion.
-    return current if current.revision == photo.revision else photo
+    return current if current.revision == tombstone.revision else tombstone
 
 
 def _wants_erasure(request: web.Request) -> tuple[bool, list[IgnoredField]]:
@@ -114,21 +104,19 @@ def _wants_erasure(request: web.Request) -> tuple[bool, list[IgnoredField]]:
 
 _ERASE: Final = in_query(
     "erase",
-    "`true`: skip the trash. A job also erases the archived copies and all data except "
-    "the id, including the file name and the checksum. "
-    "With an owner's token, it erases only what the owner "
-    "supplied: moderators' decisions, the blocklist entry and jobs stay, and the archive "
-    "follows `PHOTO_ARCHIVE_ERASE`.",
+    "`true`: skip the trash, or take the photo out of it for good. A job also erases the archived "
+    "copies and all data except the id, including the file name and the checksum. With an owner's "
+    "token, moderators' decisions, the blocklist entry and jobs stay.",
     {"type": "boolean"},
 )
 
 API_DOCS[delete_photo] = EndpointDoc(
-    "Delete a photo in any state. From then on, only its status document is served; its files "
-    "and the content of its dead letters are erased shortly afterwards. Then the event "
-    "`photo.deleted` is published. Stages that are processing the photo no longer change it. "
-    "Deletion is idempotent.\n\n"
-    "With `PHOTO_TRASH_S`, the files stay, and the photo can be restored until `restorable_until`. "
-    "A preserved photo keeps its files, and even an erasure waits for the end of its preservation.",
+    "Delete a photo in any state. From then on, only its status document is served, and the event "
+    "`photo.deleted` is published. Stages that are processing the photo no longer change it. The "
+    "content of its dead letters is erased. Deletion is idempotent.\n\n"
+    "The photo stays in the trash, and can be restored until `restorable_until`: for seven days, "
+    "or `PHOTO_TRASH_S`. Then its files are removed. A preserved photo keeps its files, and even "
+    "an erasure waits for the end of its preservation.",
     parameters=(ID, _ERASE),
     responses={202: Response("Deleted.", Deleted)},
 )

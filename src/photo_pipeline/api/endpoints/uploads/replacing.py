@@ -144,7 +144,7 @@ async def _start_run(request: web.Request, id_: str, file: Candidate, sender: Se
         if photo.owner and file.bytes > photo.bytes:
             # This is only an early check. The bytes count once the file replaces the old one.
             extra_bytes = file.bytes - photo.bytes
-            await services.stores.owners.check_quota(photo.owner, extra_bytes, added=0)
+            await services.stores.owners.check_quota(photo.owner, extra_bytes, replaces=True)
         pipeline = services.plans.stages_of(preset)
         uncovers = loses_cover(photo.edit, None)
         run_fields = {"preset": preset, "pipeline": pipeline, "uncovers": uncovers}

@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from photo_pipeline.domain.owners import StoredOwner, Usage, owner_hash
+from photo_pipeline.domain.owners import StoredOwner, owner_hash, replacement_of, upload_of
 from photo_pipeline.domain.pictures.personal_watermark import logo_digest
 from photo_pipeline.domain.search.name_patterns import name_patterns
 from photo_pipeline.storage.mongo import client
@@ -117,14 +117,16 @@ class MongoOwners:
         found = await client.find_all(self._collection, limited, ["max_per_day"], limit=len(owners))
         return {each["_id"]: each["max_per_day"] for each in found}
 
-    async def check_quota(self, owner: str, size: int, added: int = 1) -> None:
-        """Raise QuotaExceededError if the owner has no room for *added* photos and *size* bytes.
+    async def check_quota(self, owner: str, size: int, *, replaces: bool = False) -> None:
+        """Raise QuotaExceededError if the owner has no room for an upload of *size* bytes.
+
+        If the upload *replaces* a file, *size* is the number of additional bytes.
 
         Idle resumable uploads do not count, because ``reserve`` would end them to make room. This
         check itself ends no upload.
         """
         if found := await self._usage.read(owner):
-            await self._usage.check(found, Usage(added, size))
+            await self._usage.check(found, replacement_of(size) if replaces else upload_of(size))
 
     async def revoke(self, owner: str) -> None:
         """Revoke the owner's tokens, sessions, streams, upload URLs and uploads; idempotent.

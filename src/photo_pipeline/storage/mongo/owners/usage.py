@@ -5,6 +5,9 @@ entry to ``pending`` in the owner's document, and afterwards replaces the entry 
 ``usage``. Quotas count both. A crash leaves its entry behind, which causes a recount.
 Quotas also count the reservations of unfinished resumable uploads, in the field ``holds``, until
 they expire. An idle upload is ended if a write needs its share of the quota.
+
+The field ``trash`` counts the owner's own deletions in the same way, so that the cost of an upload
+does not grow with the trash.
 """
 
 from collections.abc import AsyncIterator, Mapping
@@ -16,7 +19,13 @@ from typing import Final
 import pymongo
 from bson import ObjectId
 
-from photo_pipeline.domain.owners import StoredOwner, Usage
+from photo_pipeline.domain.owners import (
+    QUOTAS_WITH_TRASH,
+    StoredOwner,
+    Usage,
+    UsageChange,
+    upload_of,
+)
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.errors import QuotaExceededError, StoreUnavailableError
@@ -36,11 +45,14 @@ do not subtract deleted photos. Above EXACT_UP_TO photos, the recount is too slo
 
 RECOUNT_TIMEOUT_S: Final = 60.0  # for an owner with millions of photos
 
+IN_OWNERS_TRASH: Final[Document] = {"trash.by_owner": True, "preservation": None}
+"""The photos that ``trash`` counts; see ``domain/removal/owners_trash.py``."""
+
 _FORCE_RECOUNT: Final[Document] = {"$set": {"counted_at": None}, "$inc": {"version": 1}}
 
 WITHOUT_LOGO: Final[Document] = {
-    **dict.fromkeys(("name", "max_photos", "max_bytes", "max_per_day", "usage"), True),
-    **dict.fromkeys(("pending", "holds", "version", "counted_at"), True),
+    **dict.fromkeys(("name", "max_photos", "max_bytes", "max_per_day", "usage", "trash"), True),
+    **dict.fromkeys(("pending", "holds", "version", "counted_at", "counts_trash"), True),
     "logo": {"$cond": [{"$ifNull": ["$logo", False]}, b"", None]},  # b"" if there is a logo
 }
 
@@ -79,8 +91,10 @@ class OwnerUsage:
     async def verify(self, document: Document, *, recount_old: bool = False) -> Document:
         """Return *document*, recounted if its counters are in doubt and no write is in progress."""
         now = utc_now()
-        counted_at = document["counted_at"]
-        may_expire = recount_old and document["usage"]["photos"] <= estimates.EXACT_UP_TO
+        # A stored record may lack the trash, or have only its changes since the last recount.
+        counted_at = document.get("counts_trash") and document["counted_at"]
+        photo_count = document["usage"]["photos"] + document.get("trash", {}).get("photos", 0)
+        may_expire = recount_old and photo_count <= estimates.EXACT_UP_TO
         has_expired = may_expire and counted_at and counted_at < now - RECOUNT_INTERVAL
         # A pending entry was left behind by a crash, unless its write is still in progress.
         in_doubt = document["pending"] or not counted_at or has_expired
@@ -98,7 +112,7 @@ class OwnerUsage:
             await self._owners.update_many({}, _FORCE_RECOUNT)
 
     async def check(
-        self, document: Document, change: Usage, photo_id: str | None = None
+        self, document: Document, change: UsageChange, photo_id: str | None = None
     ) -> list[str]:
         """Return the idle uploads that must end so that *change* fits.
 
@@ -114,7 +128,7 @@ class OwnerUsage:
         upload_ids = pending_bytes.keys() & owner.reserved.keys()
         idle_ids = await self._uploads.find_idle(upload_ids) if upload_ids else []
         ids_to_end = []
-        while refusal := owner.refusal(change.bytes, _total(pending_bytes), change.photos):
+        while refusal := owner.refusal(change, _total(pending_bytes)):
             if not idle_ids:
                 raise refusal
             upload_id = idle_ids.pop(0)
@@ -122,7 +136,7 @@ class OwnerUsage:
             del pending_bytes[upload_id]
         return ids_to_end
 
-    async def _make_room(self, document: Document, change: Usage, photo_id: str) -> None:
+    async def _make_room(self, document: Document, change: UsageChange, photo_id: str) -> None:
         """End the idle uploads that are in the way of *change*, or raise QuotaExceededError."""
         for upload_id in await self.check(document, change, photo_id):
             await self._uploads.end_if_idle(upload_id, document["_id"])
@@ -133,16 +147,16 @@ class OwnerUsage:
         push = {"$push": {"holds": {"$each": [entry], "$slice": -MAX_UNFINISHED}}}
         # Retry if a concurrent upload takes the room between the check and the update.
         while document := await self.read(owner):  # an owner without a document has no quota
-            await self._make_room(document, Usage(1, size), photo_id)
+            await self._make_room(document, upload_of(size), photo_id)
             with mongo_errors():
-                has_room = {"_id": owner, **_has_room(photo_id, Usage(1, size))}
+                has_room = {"_id": owner, **_has_room(photo_id, upload_of(size))}
                 result = await self._owners.update_one(has_room, push)
                 if result.matched_count:
                     return
 
     @asynccontextmanager
     async def reserve(
-        self, photo_id: str, changes: Mapping[str, Usage]
+        self, photo_id: str, changes: Mapping[str, UsageChange]
     ) -> AsyncIterator[Reservation]:
         """Reserve *changes* of usage, by owner, while the block writes the status document.
 
@@ -156,7 +170,7 @@ class OwnerUsage:
 
     @asynccontextmanager
     async def _pending(
-        self, owner: str, photo_id: str, change: Usage, reservation: Reservation
+        self, owner: str, photo_id: str, change: UsageChange, reservation: Reservation
     ) -> AsyncIterator[None]:
         """Keep an entry in the owner's ``pending`` during the block, and settle it afterwards."""
         entry = {"id": ObjectId(), "photo": photo_id, "bytes": change.bytes}
@@ -182,10 +196,15 @@ class OwnerUsage:
             result = await self._owners.update_one(matching, update)
         return result.matched_count == 1
 
-    async def _settle(self, owner: str, entry: Document, applied: Usage | None) -> None:
+    async def _settle(self, owner: str, entry: Document, applied: UsageChange | None) -> None:
         """Replace *entry* with the *applied* change. If this fails, a recount corrects it."""
-        change = asdict(applied or Usage())
-        increments = {f"usage.{name}": value for name, value in change.items()}
+        change = applied or UsageChange()
+        increments = {
+            "usage.photos": change.photos,
+            "usage.bytes": change.bytes,
+            "trash.photos": change.trash.photos,
+            "trash.bytes": change.trash.bytes,
+        }
         # A photo counts once, so an applied change also removes concurrent entries for that photo.
         settled_entries = {"photo": entry["photo"]} if applied else {"id": entry["id"]}
         removal = {"pending": settled_entries, "holds": settled_entries}
@@ -198,20 +217,30 @@ class OwnerUsage:
 
     async def _count(self, owner: str) -> Document:
         """Count the owner's photos and bytes; return the new fields of the owner's document."""
+        return {
+            "usage": await self._sum({"owner": owner, "status": {"$in": list(NOT_DELETED)}}),
+            "trash": await self._sum({"owner": owner, **IN_OWNERS_TRASH}),
+            "counts_trash": True,
+            "pending": [],
+            "counted_at": utc_now(),
+        }
+
+    async def _sum(self, matching: Document) -> Document:
         pipeline: list[Document] = [
-            {"$match": {"owner": owner, "status": {"$in": list(NOT_DELETED)}}},
+            {"$match": matching},
             {"$group": {"_id": None, "photos": {"$sum": 1}, "bytes": {"$sum": "$bytes"}}},
             {"$unset": "_id"},
         ]
         with mongo_errors(), pymongo.timeout(RECOUNT_TIMEOUT_S):
             found = await self._photos.aggregate(pipeline).to_list(1)
-        usage = found[0] if found else asdict(Usage())
-        return {"usage": usage, "pending": [], "counted_at": utc_now()}
+        return found[0] if found else asdict(Usage())
 
 
-def _refusal(document: Document, change: Usage, photo_id: str | None) -> QuotaExceededError | None:
+def _refusal(
+    document: Document, change: UsageChange, photo_id: str | None
+) -> QuotaExceededError | None:
     pending = _total(_pending_bytes(document, photo_id))
-    return StoredOwner.model_validate(document).refusal(change.bytes, pending, change.photos)
+    return StoredOwner.model_validate(document).refusal(change, pending)
 
 
 def _pending_bytes(document: Document, photo_id: str | None) -> dict[str, int]:
@@ -228,7 +257,7 @@ def _total(sizes: Mapping[str, int]) -> Usage:
     return Usage(len(sizes), sum(sizes.values()))
 
 
-def _has_room(photo_id: str, change: Usage) -> Document:
+def _has_room(photo_id: str, change: UsageChange) -> Document:
     """Return a filter for owners with room for the photo, so that reserving is atomic.
 
     It must agree with ``_refusal``: each other pending photo counts once, if it adds bytes.
@@ -241,14 +270,17 @@ def _has_room(photo_id: str, change: Usage) -> Document:
     entries = {"$filter": {"input": {"$concatArrays": ["$pending", holds]}, "cond": adds_another}}
     pairs = {"$map": {"input": entries, "in": {"photo": "$$this.photo", "bytes": "$$this.bytes"}}}
     distinct_pairs = {"$setUnion": [pairs]}  # the expressions below read this as $$others
-    needed = {  # by quota: the usage, plus the other pending photos, plus this photo
-        "$max_photos": ["$usage.photos", {"$size": "$$others"}, 1],
-        "$max_bytes": ["$usage.bytes", {"$sum": "$$others.bytes"}, change.bytes],
+    needed = {  # by unit: the usage, plus the other pending photos, plus this photo
+        "photos": ["$usage.photos", {"$size": "$$others"}, 1],
+        "bytes": ["$usage.bytes", {"$sum": "$$others.bytes"}, change.bytes],
     }
     if not change.photos:  # a replacement
-        del needed["$max_photos"]
-    fits = [
-        {"$lte": [{"$add": terms}, {"$ifNull": [quota, float("inf")]}]}
-        for quota, terms in needed.items()
-    ]
+        del needed["photos"]
+    fits = []
+    for unit, terms in needed.items():
+        quota = {"$ifNull": [f"$max_{unit}", float("inf")]}
+        fits.append({"$lte": [{"$add": terms}, quota]})
+        if change.is_upload:
+            with_trash = {"$add": [*terms, {"$ifNull": [f"$trash.{unit}", 0]}]}
+            fits.append({"$lte": [with_trash, {"$multiply": [QUOTAS_WITH_TRASH, quota]}]})
     return {"$expr": {"$let": {"vars": {"others": distinct_pairs}, "in": {"$and": fits}}}}
