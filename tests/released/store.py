@@ -24,6 +24,8 @@ from motor.motor_asyncio import AsyncIOMotorClient
 from PIL import Image
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
+from released import pictures
+from released.store_site import animation
 from support import flagging_stage, tus
 from support.cars import car
 from support.certificates import make_certificate
@@ -54,7 +56,29 @@ OF_LENA = (
 OF_NORA = ("claim_undone", "claimed_by_job", "claimed_by_job_and_owner", "claimed_by_job_and_key")
 """The photos that remember who wants them hidden."""
 RUN_TWICE = ("reprocessed", "cropped", "covered", "replaced")
-REVIEW_PRESET = """
+WATERMARKED = {
+    "own_text": "own-text",
+    "own_text_in_trash": "own-text",
+    "own_text_replacing": "own-text",
+    "own_logo": "own-logo",
+    "retired_preset": "retired",
+    "default_text": "default",
+    "clean_served": "clean-served",
+    "in_paused_job": "clean-served",
+}
+"""The presets of the photos that are large enough for a watermark to protect them."""
+CENTURY_S = 100 * 365 * 86_400
+SIGN_URL = f"""
+import sys
+from photo_pipeline.client import sign_url
+print(sign_url(*sys.argv[1:], lifetime_s={CENTURY_S}))
+"""
+FURTHER_PRESETS = """
+[retired]
+resize.sizes = [800]
+watermark.text = "© Ann Lee"
+detect = false
+
 [inspected]
 gate = "hold"
 resize.sizes = [160]
@@ -62,6 +86,7 @@ inspect.flags = ["violence"]
 watermark = false
 detect = { review = 1.0, block = 1.0, review_stages = ["inspect"] }
 """
+"""Only the presets file beside the review stage has these."""
 
 
 async def store(source: Path, folder: Path) -> None:
@@ -97,7 +122,6 @@ async def _use(
     visitor_key = _make_key(source, "gallery", "--scope", "read", "--view", "visitor")
     settings = {
         "PHOTO_API_KEYS": f"{key['line']};{visitor_key['line']}",
-        "PHOTO_HIDING_EVENTS": "true",
         "PHOTO_OWNER_MAX_QUEUED": "10",
         "PHOTO_SIGNING_SECRETS": SECRET,
         "PHOTO_WEBHOOK_SECRET": SECRET,
@@ -124,15 +148,15 @@ async def _use(
 
     ids = await _upload(fleet, api, files)
     ids["car"] = await _blur_a_plate(fleet, api, home)
+    ids |= await _upload_watermarked(fleet, api, home)
     headers = {"Idempotency-Key": "of-a-release"}
     again = await call("POST", "/upload/", data=_form(cat, preset="small"), headers=headers)
     ids["repeated"] = again["id"]
-    used = await call("POST", "/uploads", json={"preset": "small"})
     unused = await call("POST", "/uploads", json={"preset": "small", "private": True})
-    await call("POST", used["url"], data=_form(cat))
-    ids["from_page"] = used["id"]
+    ids["from_page"] = await _use_an_upload_url(call, cat)
     await fleet.outcomes(api, list(ids.values()))
     await _change(call, ids)
+    ids |= await _upload_unusual(fleet, api, home, call)
     async with http_session() as http:
         hide_job = await _leave_claims(Caller(http, api.url, key["key"]), ids)
     with_trash = await fleet.start_api(source=source, environment=environment | TRASH)
@@ -144,8 +168,7 @@ async def _use(
     resumable_upload = await _interrupt_an_upload(fleet, api)
     await _reprocess_and_erase(call, ids)
     await fleet.outcomes(api, [ids[name] for name in RUN_TWICE])
-    async with fleet.http.post(f"{api.url}/session") as response:
-        cookie = {name: morsel.value for name, morsel in response.cookies.items()}
+    cookie = await _sign_in(fleet, api)
 
     await _miss_a_webhook(fleet, api, receiver, cat, ids)
     documents = {name: await call("GET", f"/photos/{i}") for name, i in ids.items()}
@@ -155,6 +178,8 @@ async def _use(
     one_at_a_time = environment | {"PHOTO_OWNER_MAX_QUEUED": "1"}
     api = await fleet.start_api("api", source=source, environment=one_at_a_time)
     documents |= await _leave_work(call, cat, ids)
+    documents |= await _leave_watermarked_work(call, home, ids)
+    paused_job = await _pause_a_job(call, ids["in_paused_job"])
     deferred = documents.pop("deferred")  # its status changes as soon as reconcile runs
     lists = {path: await call("GET", path) for path in LISTS}
     # Held, flagged, two reported photos, the appeal, and the photo whose rules could not run.
@@ -168,6 +193,11 @@ async def _use(
         "visitor_key": visitor_key["key"],
         "visitor_list": visitor_list,
         "hide_job": hide_job,
+        "paused_job": paused_job,
+        "signed_urls": {
+            "signed": _sign(source, f"/photos/{ids['signed']}/inside"),
+            "own_text": _sign(source, f"/photos/{ids['own_text']}/1280"),
+        },
         "deferred": [deferred["id"]],
         "idempotency_key": headers["Idempotency-Key"],
         "cookie": cookie,
@@ -184,11 +214,24 @@ def _install_review_stage(source: Path, presets: Path) -> dict[str, str]:
     """Write a stage and its presets file beside *presets*, and return the variables for both."""
     package = presets.with_name("review_stage")
     flagging_stage.install(package)
-    (package / "presets.toml").write_text(presets.read_text() + REVIEW_PRESET)
+    (package / "presets.toml").write_text(presets.read_text() + FURTHER_PRESETS)
     return {
         "PYTHONPATH": f"{source}{os.pathsep}{package}",
         "PHOTO_PRESETS_FILE": str(package / "presets.toml"),
     }
+
+
+async def _use_an_upload_url(call: Callable[..., Awaitable[Any]], file: Path) -> str:
+    """Send *file* to a new upload URL, and return the photo's id."""
+    upload = await call("POST", "/uploads", json={"preset": "small"})
+    await call("POST", upload["url"], data=_form(file))
+    return upload["id"]
+
+
+async def _sign_in(fleet: Fleet, api: RoleProcess) -> dict[str, str]:
+    """Start a session, and return its cookie."""
+    async with fleet.http.post(f"{api.url}/session") as response:
+        return {name: morsel.value for name, morsel in response.cookies.items()}
 
 
 async def _blur_a_plate(fleet: Fleet, api: RoleProcess, home: Path) -> str:
@@ -199,6 +242,55 @@ async def _blur_a_plate(fleet: Fleet, api: RoleProcess, home: Path) -> str:
     photo = await fleet.outcome(api, photo_id, within_s=PLATES_S)
     assert photo["detection"]["plates"], photo
     return photo_id
+
+
+async def _upload_watermarked(fleet: Fleet, api: RoleProcess, home: Path) -> dict[str, str]:
+    """Upload a large picture with each kind of watermark, and return the finished photos' ids."""
+    file = home / "large.jpg"
+    file.write_bytes(pictures.large_picture())
+    ids = {name: await fleet.upload(api, file, preset=each) for name, each in WATERMARKED.items()}
+    await fleet.outcomes(api, list(ids.values()))
+    for size in ("w960", "w960-1x1"):
+        await _make_size(fleet, api, f"/photos/{ids['own_text']}/{size}")
+    return ids
+
+
+async def _upload_unusual(
+    fleet: Fleet, api: RoleProcess, home: Path, call: Callable[..., Awaitable[Any]]
+) -> dict[str, str]:
+    """Upload what another decoder or another default would treat differently; return the ids."""
+    ids = {}
+
+    async def upload(filename: str, content: bytes, preset: str) -> str:
+        file = home / filename
+        file.write_bytes(content)
+        ids[file.stem] = await fleet.upload(api, file, preset=preset)
+        await fleet.outcome(api, ids[file.stem])
+        return ids[file.stem]
+
+    for filename, content in pictures.turned_files().items():
+        photo_id = await upload(filename, content, "lossless")
+        await call("POST", f"/photos/{photo_id}/cover", json={"regions": [[0.3, 0.2, 0.2, 0.3]]})
+        await fleet.outcome(api, photo_id)
+        await call("PATCH", f"/photos/{photo_id}", json={"edit": {"crop": [0.1, 0, 0.6, 0.7]}})
+        await fleet.outcome(api, photo_id)
+    photo_id = await upload("invisible.tif", pictures.grey_tiff_with_alpha_plane(), "held")
+    await call("POST", f"/review/{photo_id}", json={"verdict": "approve", **PERSON})
+    await upload("garbled_credit.jpg", pictures.credit_in_windows_1251(), "sizes-alone")
+    await upload("ungated_animation.gif", animation(), "small")
+    await upload("ungated_flagged.jpg", (home / "person.jpg").read_bytes(), "strict-without-gate")
+    return ids
+
+
+async def _make_size(fleet: Fleet, api: RoleProcess, path: str) -> None:
+    """Request an on-demand size until it is stored."""
+
+    async def is_made() -> bool:
+        async with fleet.http.get(f"{api.url}{path}") as response:
+            assert response.ok, await response.text()
+            return "no-store" not in response.headers["Cache-Control"]
+
+    await until(is_made)
 
 
 async def _refuse_an_event(
@@ -244,6 +336,28 @@ async def _leave_work(
         documents[name] = await call("GET", f"/photos/{accepted['id']}")
     assert documents["deferred"]["waits_for"] == "other photos"
     return documents
+
+
+async def _leave_watermarked_work(
+    call: Callable[..., Awaitable[Any]], home: Path, ids: dict[str, str]
+) -> dict[str, Any]:
+    """Send a photo and a new file while only the API runs, and return their status documents."""
+    file = home / "another.jpg"
+    file.write_bytes(pictures.large_picture("olive"))
+    queued = await call("POST", "/upload/", data=_form(file, preset="own-text"))
+    path = f"/photos/{ids['own_text_replacing']}"
+    await call("PUT", f"{path}/original", data=_form(file))
+    return {
+        "own_text_queued": await call("GET", f"/photos/{queued['id']}"),
+        "own_text_replacing": await call("GET", path),
+    }
+
+
+async def _pause_a_job(call: Callable[..., Awaitable[Any]], photo_id: str) -> str:
+    """Create a paused job that would give a photo the site's own watermark; return its id."""
+    body = {"action": "reprocess", "photos": {"id": photo_id}, "to": "own-text", "state": "paused"}
+    job = await call("POST", "/jobs", json=body)
+    return job["id"]
 
 
 async def _upload(fleet: Fleet, api: RoleProcess, files: Sequence[Path]) -> dict[str, str]:
@@ -373,7 +487,7 @@ async def _use_trash(site: Caller, owner: Caller, ids: dict[str, str]) -> None:
     await _run_job(site, "delete", ids["trashed_by_two_jobs"])
     for name in ("trashed_by_key", "trashed_by_owner_and_key", "trashed_by_job_and_key"):
         await _delete(site, ids[name])
-    for name in ("trashed", "restored", "emptied"):
+    for name in ("trashed", "restored", "emptied", "own_text_in_trash"):
         await _delete(site, ids[name])
     await _run_job(site, "restore", ids["restored"])
     await _run_job(site, "empty_trash", ids["emptied"])
@@ -452,6 +566,13 @@ def _make_key(source: Path, *arguments: str) -> dict[str, str]:
     made = subprocess.run(call, env=environment, check=True, capture_output=True).stdout
     key: dict[str, str] = json.loads(made)
     return key
+
+
+def _sign(source: Path, path: str) -> str:
+    """Sign *path* with the release's client, for longer than the API would."""
+    call = [sys.executable, "-c", SIGN_URL, path, SECRET]
+    environment = {**os.environ, "PYTHONPATH": str(source)}
+    return subprocess.check_output(call, env=environment, text=True).strip()
 
 
 def _form(path: Path, **fields: str) -> FormData:

@@ -3,7 +3,7 @@
 ``pin.py`` calls ``store_site.py SOURCE FOLDER``. The package of the release is in SOURCE. FOLDER
 gets these:
 
-- ``site/``: the files that ``init --defaults 0.10`` has written
+- ``site/``: the files that ``init`` has written, with one further preset
 - ``init.json``: the keys that ``init`` has printed, which protect nothing but this test data
 - ``repository/``: the repository of restic
 - ``contents.json``: the release's responses, and the hashes of its files, at the time of the backup
@@ -25,6 +25,7 @@ from PIL import Image
 
 from photo_pipeline.tools.embedded.servers import embedded_servers
 from released.archives import SITE_HOME
+from released.pictures import large_picture
 from support.backups import Library
 from support.owners import Caller, http_session
 from support.paths import SAMPLES
@@ -34,13 +35,20 @@ from support.servers.processes import Fleet, Space
 URL = "https://photos.example.org"
 ORIGIN = "https://example.org"
 LISTS = ("/photos", "/review", "/review/decisions", "/known", "/owners")
+OWN_WATERMARK = """
+[proofs]
+resize.sizes = [800, 320]
+watermark = { text = "© Ann Lee", renditions = ["800"] }
+"""
 
 
 async def store_site(source: Path, folder: Path) -> None:
     site = SITE_HOME / "site"
     repository = SITE_HOME / "repository"
     options = ("--url", URL, "--origin", ORIGIN, "--backup", str(repository), "--json")
-    printed = await _run(source, {}, "init", str(site), "--defaults", "0.10", *options)
+    printed = await _run(source, {}, "init", str(site), *options)
+    with (site / "presets.toml").open("a") as presets:
+        presets.write(OWN_WATERMARK)
     admin_key = json.loads(printed)["keys"]["admin"]
     settings = {"PHOTO_SETTINGS_FILE": str(site / "settings.env")}
 
@@ -69,9 +77,11 @@ async def _use(photos: Library) -> dict[str, Any]:
         "rejected": small_photo("coffee-gps.jpg"),
         "held": animation(),
         "covered": small_photo("cat-small.jpg"),
+        "watermarked": large_picture(),
     }
     for name, picture in pictures.items():
-        status, body = await photos.api.upload(picture, owner="ada", caption=name)
+        preset = "proofs" if name == "watermarked" else "default"
+        status, body = await photos.api.upload(picture, owner="ada", caption=name, preset=preset)
         assert status == 202, body
         photos.ids[name] = body["id"]
         await photos.status(name)
