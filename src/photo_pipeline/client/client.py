@@ -447,7 +447,8 @@ class Client:
     ) -> Token:
         """Return a token that gives access only to the photos of *owner*, by default for an hour.
 
-        Uploads with the token get the *fixed* fields, and edits with it cannot change these fields.
+        Uploads with the token get its *preset*, by default that of the key or else ``default``.
+        They also get the *fixed* fields, and edits with the token cannot change these fields.
         """
         optional_fields = _without_none(preset=preset, lifetime_s=lifetime_s, **fixed)
         body = {"owner": owner, "scopes": scopes, **optional_fields}

@@ -14,7 +14,6 @@ from photo_pipeline.api.contract.parts import NO_CACHE, PHOTOS
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.moderation import Gate
-from photo_pipeline.domain.names import DEFAULT_PRESET
 from photo_pipeline.domain.presets.long_values import map_texts
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.http.problems import json_response
@@ -54,7 +53,7 @@ async def get_presets(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     limits = caller_of(request).limits
     presets = sorted(limits.allowed_presets(services.plans.presets), key=lambda each: each.name)
-    default = find_word(limits.default_preset or DEFAULT_PRESET, [each.name for each in presets])
+    default = find_word(limits.default_preset, [each.name for each in presets])
     document = PresetsDocument(
         presets=[_document(preset, default) for preset in presets],
         max_upload_bytes=services.settings.http.max_upload_bytes,

@@ -45,9 +45,8 @@ class TokenBody(BaseModel, frozen=True, extra="forbid"):
     preset: str | None = Field(
         None,
         max_length=100,
-        description="The preset of all its uploads. Without it, the token has the preset of the "
-        "caller's key, which is `default` for a key with `preset=*`. If the key has no such limit, "
-        "an upload may name any preset.",
+        description="The preset of all its uploads. Defaults to the one preset to which the "
+        "caller's key is limited, or else to `default`.",
     )
     creator: fixed_fields.FixedText = None
     credit: fixed_fields.FixedText = None

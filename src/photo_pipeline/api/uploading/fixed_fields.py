@@ -68,10 +68,9 @@ def apply_fixed_fields(form: Form) -> None:
 
 def _reset_fields(form: Form, user: EndUser) -> None:
     empty_form = Form()
-    fixed_preset = user.fixed.get("preset")
-    if form.preset and fixed_preset:
+    if form.preset:
         # Another spelling of the fixed preset's name must not count as a different value below.
-        form.preset = find_word(form.preset, [fixed_preset]) or form.preset
+        form.preset = find_word(form.preset, [user.fixed["preset"]]) or form.preset
     for name in _FORM_FIELDS:
         if user.may_write(name):
             continue

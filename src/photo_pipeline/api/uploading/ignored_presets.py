@@ -26,6 +26,6 @@ def refuse_ignored_presets(
             f"ignored, and the photo would be public with the preset {preset.name}"
         )
         user = current_end_user()
-        if remedy is None and user and not user.may_write("preset"):
+        if remedy is None and user:
             raise PresetNotAllowedError(f"{problem}; {user.why_ignored('preset')}")
         raise InvalidRequestError(f"{problem}; {remedy or _REMEDY}")

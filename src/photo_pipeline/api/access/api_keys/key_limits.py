@@ -24,9 +24,11 @@ class KeyLimits:
     view: str | None = None
 
     @property
-    def default_preset(self) -> str | None:
-        """The preset of the uploads and tokens that name none; None if the key has no limit."""
-        return DEFAULT_PRESET if self.preset == OWN_PRESETS else self.preset
+    def default_preset(self) -> str:
+        """The preset of the uploads and tokens that name none."""
+        if self.preset is None or self.preset == OWN_PRESETS:
+            return DEFAULT_PRESET
+        return self.preset
 
     def allowed_presets(self, presets: "Presets") -> "list[Preset]":
         """Return those of *presets* that the key may upload with."""

@@ -55,8 +55,7 @@ class EndUser:
 
     @classmethod
     def of_token(cls, token: "StoredToken") -> Self:
-        preset = {"preset": token.preset} if token.preset else {}
-        return cls(token.owner, {**token.fixed, **preset, "owner": token.owner})
+        return cls(token.owner, {**token.fixed, "preset": token.preset, "owner": token.owner})
 
     @classmethod
     def of_upload_url(cls, url: "StoredUploadUrl") -> Self:

@@ -2,11 +2,12 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, BeforeValidator, Field
 from pymongo import ASCENDING, IndexModel
 
+from photo_pipeline.domain.names import DEFAULT_PRESET
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo import client
 
@@ -59,7 +60,8 @@ class StoredToken(BaseModel, frozen=True, populate_by_name=True):
     digest: str = Field(alias="_id")  # the SHA-256 of the token, in hex
     owner: str
     scopes: tuple[str, ...]
-    preset: str | None
+    # A stored token may have null, and then has the default preset.
+    preset: Annotated[str, BeforeValidator(lambda name: name or DEFAULT_PRESET)]
     expires_at: datetime
     issuer: str | None  # the key or person that made the token; None without access control
     key_id: str | None = None  # of the issuer's key; releases up to 0.4.0 do not store it
