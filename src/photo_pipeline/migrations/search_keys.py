@@ -2,7 +2,6 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable
-from datetime import timedelta
 from typing import Final
 
 from photo_pipeline.domain.photo import utc_now
@@ -20,27 +19,17 @@ COMPARE_INTERVAL_S: Final = 60.0
 """How often the keys of changed photos are checked. A photo changes several times while it is
 processed, so with a long interval it is usually read only once."""
 
-UPGRADE_DURATION: Final = timedelta(hours=1)
-"""The task checks the keys of photos that change up to this long before or after its start. During
-an upgrade, release 0.1.0 may still be running, and it changes photos without updating their keys.
-"""
-
 
 def reindex_task(keys: MongoSearchKeys) -> Callable[[asyncio.Event], Awaitable[int]]:
     """Return the periodic task that adds missing search keys, and corrects outdated ones."""
-    started = utc_now()
-    upgrade_ends = started + UPGRADE_DURATION
-    checked_until = started - UPGRADE_DURATION  # the next check covers the later changes
+    checked_until = utc_now()  # the next check covers the later changes
 
     async def renew(stop: asyncio.Event) -> int:
         nonlocal checked_until
         total_updated = 0
         now = utc_now()
-        upgrade_is_unchecked = checked_until < upgrade_ends
-        # Keys can be wrong after the upgrade too: a worker without PHOTO_ALLOWED_LABELS indexes
-        # new photos without the allowed labels.
-        may_differ = upgrade_is_unchecked or bool(allowed_labels())
-        if may_differ and (now - checked_until).total_seconds() >= COMPARE_INTERVAL_S:
+        # A worker without PHOTO_ALLOWED_LABELS indexes new photos without the allowed labels.
+        if allowed_labels() and (now - checked_until).total_seconds() >= COMPARE_INTERVAL_S:
             total_updated = await keys.correct_since(checked_until)
             checked_until = now
         while not stop.is_set():

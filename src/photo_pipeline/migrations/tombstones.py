@@ -10,10 +10,11 @@ from photo_pipeline.storage.mongo.takedowns import MongoTombstones
 from photo_pipeline.storage.photos import Photos
 
 INTERVAL_S: Final = 3600.0
-"""The task repeats because an earlier release may still delete photos in a rolling upgrade."""
 
 PAGE_SIZE: Final = 1000
 PAGES_PER_ROUND: Final = 25
+_END: Final = "end"
+"""The bookmark after the only pass. A restored backup brings its own bookmark, or none."""
 
 
 async def clean_tombstones(
@@ -23,13 +24,13 @@ async def clean_tombstones(
     cleaned = 0
     after = await bookmark.take(pause=timedelta(0))
     for _ in range(PAGES_PER_ROUND):
-        if after is None or stop.is_set():
+        if after is None or after == _END or stop.is_set():
             break
         ids = await tombstones.ids(after, PAGE_SIZE)
         cleaned += await tombstones.clear_texts(ids)
         cleaned += await remove_vectors(ids, photos)
-        after = ids[-1] if len(ids) == PAGE_SIZE else None
-        await bookmark.move(after or "")  # after the last page, the next round starts over
+        after = ids[-1] if len(ids) == PAGE_SIZE else _END
+        await bookmark.move(after)
     return cleaned
 
 

@@ -34,15 +34,14 @@ async def begin_session(
             await sessions.end(earlier_digest)
     await sessions.begin(digest, key.hex())
     secure = _is_encrypted(request)
-    for name in _cookie_names(secure=secure):
-        response.set_cookie(
-            name,
-            token,
-            max_age=int(SESSION_LIFETIME.total_seconds()),
-            httponly=True,
-            samesite="Strict",
-            secure=secure,
-        )
+    response.set_cookie(
+        SECURE_COOKIE if secure else COOKIE,
+        token,
+        max_age=int(SESSION_LIFETIME.total_seconds()),
+        httponly=True,
+        samesite="Strict",
+        secure=secure,
+    )
 
 
 async def end_session(
@@ -52,8 +51,8 @@ async def end_session(
     for digest in session_digests(request):
         await sessions.end(digest)
     secure = _is_encrypted(request)
-    for name in _cookie_names(secure=secure):
-        response.del_cookie(name, httponly=True, samesite="Strict", secure=secure)
+    name = SECURE_COOKIE if secure else COOKIE
+    response.del_cookie(name, httponly=True, samesite="Strict", secure=secure)
 
 
 async def key_of_session(request: web.Request, sessions: MongoSessions) -> bytes | None:
@@ -69,14 +68,10 @@ def session_digests(request: web.Request) -> list[str]:
     return [digest_of(token).hex() for token in _tokens(request)]
 
 
-def _cookie_names(*, secure: bool) -> tuple[str, ...]:
-    # Over HTTPS, use COOKIE too: during a rolling upgrade, release 0.1.0 reads only that name.
-    return (SECURE_COOKIE, COOKIE) if secure else (COOKIE,)
-
-
 def _tokens(request: web.Request) -> list[str]:
-    sent = (request.cookies.get(name) for name in (SECURE_COOKIE, COOKIE))
-    return list(dict.fromkeys(filter(None, sent)))  # both cookies may have the same token
+    # Always read SECURE_COOKIE: behind some proxies, a GET does not show that it used HTTPS.
+    names = (SECURE_COOKIE,) if _is_encrypted(request) else (SECURE_COOKIE, COOKIE)
+    return [token for name in names if (token := request.cookies.get(name))]
 
 
 def _is_encrypted(request: web.Request) -> bool:

@@ -1,23 +1,20 @@
 """Notice that roles use the database or the storage that a restore would change.
 
-The roles of another database show only in the storage, so this module watches it for changes. It
+The roles of another database show only in the storage, so this module watches its id files. It
 trusts no time in the storage: on a server whose clock is ahead, a running site would look lost.
 Nothing here writes.
 """
 
 import asyncio
 import time
-from dataclasses import dataclass
-from datetime import timedelta
 from typing import Final
 
-from photo_pipeline.domain.photo import first_id, utc_now
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import BackupError
-from photo_pipeline.storage.blobs import SHARDS, Blobs
-from photo_pipeline.storage.identity import comparison, takedown_count
+from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.identity import comparison
 from photo_pipeline.storage.identity.id_files import database_in, has_heartbeat, read_id_files
 from photo_pipeline.storage.identity.restore_marker import RESTORING
-from photo_pipeline.storage.inventory import END_OF_TIME
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.installation.state import (
     MongoHeartbeats,
@@ -29,25 +26,12 @@ from photo_pipeline.tools.backup.programs import show
 
 WATCH_S: Final = 90.0  # ``heartbeat.INTERVAL``, and time for a role that is late
 POLL_INTERVAL_S: Final = 1.0
-RECENT: Final = timedelta(hours=1)
-"""Only photos of this age are listed, so that a large storage takes no longer. S3 refuses a clock
-that is wrong by 15 minutes."""
-CONCURRENT_LISTINGS: Final = 16
 
 _REHEARSAL: Final = (
     "Nothing was changed. To test the backup, set PHOTO_STORAGE_URL to an empty storage, or to a "
     "copy if the snapshot has no photos: see docs/operations/backup.md#rehearse-a-restore. "
     "To replace that site, stop all its roles"
 )
-
-
-@dataclass(frozen=True, slots=True, kw_only=True)
-class _Activity:
-    """What changes in a storage even if its users send no heartbeat, like release 0.8.0."""
-
-    recent_photos: frozenset[str]
-    takedown_counts: frozenset[str]
-    has_restore_marker: bool
 
 
 async def require_no_running_site(database: Database, blobs: Blobs, url: str) -> None:
@@ -75,8 +59,6 @@ async def _watch_storage(
     """Raise BackupError if the storage, which had these *id_files*, changes within WATCH_S."""
     show(f"waiting {WATCH_S:.0f} s, to see whether a running site still uses {url}")
     deadline = time.monotonic() + WATCH_S
-    oldest_id = first_id(utc_now() - RECENT)
-    activity = await _read_activity(blobs, oldest_id)
     while True:
         is_last_look = time.monotonic() >= deadline
         await _require_same_record(records, record)
@@ -87,23 +69,6 @@ async def _watch_storage(
         if is_last_look:
             break
         await asyncio.sleep(POLL_INTERVAL_S)
-    if await _read_activity(blobs, oldest_id) != activity:
-        raise BackupError(f"a running site uses {url}: its files have just changed.\n{_REHEARSAL}")
-
-
-async def _read_activity(blobs: Blobs, oldest_id: str) -> _Activity:
-    listings = asyncio.Semaphore(CONCURRENT_LISTINGS)
-
-    async def recent_in(shard: str) -> list[str]:
-        async with listings:
-            return [photo_id async for photo_id, _ in blobs.aged(shard, END_OF_TIME, oldest_id)]
-
-    ids_by_shard = await asyncio.gather(*map(recent_in, SHARDS))
-    return _Activity(
-        recent_photos=frozenset().union(*ids_by_shard),
-        takedown_counts=frozenset(await blobs.names(takedown_count.FOLDER)),
-        has_restore_marker=await blobs.size(RESTORING) is not None,
-    )
 
 
 async def _wait_until_unused(records: MongoStorageRecords, record: StorageRecord | None) -> None:
