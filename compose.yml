@@ -16,8 +16,8 @@
 #   PHOTO_API_KEYS=website upload,read 5e88…; staff upload,read,review,operate 9f86…
 #   API_ADDRESS=0.0.0.0
 #
-# With a bind address but without keys the API refuses to start, unless PHOTO_OPEN_TO_EVERYBODY=yes is
-# set there too.
+# With a bind address or PHOTO_PUBLIC_URL but without keys, the API refuses to start, unless
+# PHOTO_OPEN_TO_EVERYBODY=yes is set there too.
 #
 # Put any other setting in pipeline.env. For that file and the options, see docs/operations/containers.md#plain-compose.
 # For a site with keys, on this machine or in public, see docs/start/going-live.md.
@@ -118,9 +118,9 @@ services:
     env_file:
       - *common-settings
       - deploy/compose/settings/api.env
-      # Without API_ADDRESS the API is published on 127.0.0.1, and may start without keys.
-      - deploy/compose/api${API_ADDRESS:+-for-others}.env
       - *own-settings
+      # Decides whether the API may start without keys. It comes last, because it reads the other files' settings.
+      - deploy/compose/api${API_ADDRESS:+-for-others}.env
     cpus: ${PHOTO_API_PROCESSES:-1}
     ports: ["${API_ADDRESS:-127.0.0.1}:${API_PORT:-8000}:8000"]
     networks: [inside, outside]

@@ -14,8 +14,8 @@ services:
       - deploy/compose/settings/notify.env
       - deploy/compose/settings/archive.env
       - deploy/compose/settings/monitor.env
-      - deploy/compose/api${API_ADDRESS:+-for-others}.env
       - {path: "${PIPELINE_ENV_FILE:-pipeline.env}", required: false}
+      - deploy/compose/api${API_ADDRESS:+-for-others}.env
     environment:
       PHOTO_C2PA_CHAIN_FILE: ${PHOTO_C2PA_CHAIN_FILE:+/run/secrets/chain.pem}
       PHOTO_C2PA_KEY_FILE: ${PHOTO_C2PA_KEY_FILE:+/run/secrets/key.pem}

@@ -1,7 +1,6 @@
 """Repair the data of earlier releases; docs/operations/upgrade.md has the steps for operators.
 
 module           releases      what it does
-legacy_defaults  0.1.0         warns while an upgraded installation keeps its permissive defaults
 read_metadata    up to 0.5.0   reads the exposure from stored originals; up to 0.2.0 also the texts
 search_keys      up to 0.2.0   adds missing search keys, and corrects outdated keys
 tombstones       up to 0.2.0   removes the texts and vectors that these releases' deletions leave

@@ -14,7 +14,6 @@ from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.extensions import search_role_name
 from photo_pipeline.http.addresses import check_port
-from photo_pipeline.migrations.legacy_defaults import report_legacy_defaults
 from photo_pipeline.roles.health_reports import report_health
 from photo_pipeline.roles.resources import Resources, open_resources
 from photo_pipeline.running.garbage import freeze_existing_objects
@@ -99,9 +98,7 @@ def check_ports(roles: Iterable[str], settings: HttpSettings) -> None:
     """Raise OSError if another process uses a port that *roles* need."""
     if "api" in roles:
         check_port(settings.http_host, settings.http_port, "PHOTO_HTTP_PORT")
-    check_port(
-        settings.health_host or settings.http_host, settings.health_port, "PHOTO_HEALTH_PORT"
-    )
+    check_port(settings.health_host, settings.health_port, "PHOTO_HEALTH_PORT")
 
 
 async def run_roles(
@@ -143,7 +140,6 @@ async def run_roles(
 
     async with (
         open_resources(settings, roles) as resources,
-        run_in_background(report_legacy_defaults(settings, roles, resources.defaults)),
         run_in_background(
             report_health(
                 resources.health,

@@ -22,7 +22,6 @@ from photo_pipeline.broker.dry_run import ask_worker
 from photo_pipeline.broker.listener import listening
 from photo_pipeline.broker.queue_counts import QueueCount, count_messages
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
-from photo_pipeline.migrations.legacy_defaults import notice
 from photo_pipeline.roles.api_processes import SharedPort, sharing_port
 from photo_pipeline.roles.health_reports import measure_space
 from photo_pipeline.roles.presets_reload import following_presets_file
@@ -96,15 +95,9 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         )
         http = settings.http
         grace_s = settings.process.shutdown_grace_s
+        keyless = keyless_access(settings, resources.protected_url)
         access = await stack.enter_async_context(
-            open_access(
-                settings.access,
-                resources.stores.sessions,
-                http.http_host,
-                keyless=keyless_access(settings, resources.defaults),
-                notice=partial(notice, settings, ("api",), resources.defaults),
-                health=health,
-            )
+            open_access(settings.access, resources.stores.sessions, keyless, health)
         )
         app = make_app(
             services, access, public_url=resources.public_url, allowed_origins=http.allowed_origins

@@ -14,7 +14,7 @@ from photo_pipeline.broker.search_client import SearchClient, open_search_client
 from photo_pipeline.broker.topology import Declarations, Names, Topology, build_topology
 from photo_pipeline.domain.pictures.formats import parse_formats
 from photo_pipeline.errors import reading_setting
-from photo_pipeline.http.addresses import is_loopback, leads_to_other_machine
+from photo_pipeline.http.addresses import leads_to_other_machine
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.roles.storages import open_storage
 from photo_pipeline.running.health.checks import Health
@@ -22,7 +22,6 @@ from photo_pipeline.running.health.server import serving_probes
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.running.periodic import TICK_S, align_to_tick
 from photo_pipeline.settings import BrokerSettings, HttpSettings, Settings
-from photo_pipeline.storage.defaults import Defaults, reading_defaults
 from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.access import credentials
@@ -38,6 +37,10 @@ from photo_pipeline.storage.mongo.events.deliveries import MongoDeliveryLog, Mon
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
 from photo_pipeline.storage.mongo.events.refused import MongoRefusedEvents
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
+from photo_pipeline.storage.mongo.installation.protected_url import (
+    ProtectedUrl,
+    reading_protected_url,
+)
 from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
@@ -58,7 +61,7 @@ class Resources:
 
     settings: Settings
     database: Database
-    defaults: Defaults
+    protected_url: ProtectedUrl
     stores: Stores
     blobs: ConfirmedBlobs
     publisher: Publisher
@@ -82,31 +85,6 @@ def installed_subscribers(settings: BrokerSettings) -> tuple[str, ...]:
     with reading_setting("PHOTO_SUBSCRIBERS"):
         chosen_names = {parse_word(name, (*all_names, "none")) for name in settings.subscribers}
     return tuple(name for name in all_names if name in chosen_names)
-
-
-@asynccontextmanager
-async def _probes(
-    settings: Settings, defaults: Defaults, health: Health, metrics: Metrics
-) -> AsyncIterator[None]:
-    """Serve the probe port: on loopback by default, on the host of the API with legacy defaults.
-
-    PHOTO_HEALTH_HOST overrides both. If MongoDB does not report in time which defaults apply, the
-    port opens on the host of the API. Other machines then see readiness, but no details.
-    """
-    http = settings.http
-
-    def may_see_all(caller: str) -> bool:
-        has_legacy_defaults = defaults.strict is False  # None while unknown
-        return http.health_host is not None or has_legacy_defaults or is_loopback(caller)
-
-    host = http.health_host or http.http_host
-    exposed_by_default = http.health_host is None and http.health_port and not is_loopback(host)
-    if exposed_by_default:
-        has_strict_defaults = settings.access.strict_defaults or await defaults.known(READINESS_S)
-        if has_strict_defaults:
-            host = "127.0.0.1"
-    async with serving_probes(host, http.health_port, health, metrics, may_see_all=may_see_all):
-        yield
 
 
 def _url_to_protect(settings: Settings) -> str | None:
@@ -171,12 +149,8 @@ async def open_resources(
         await stack.enter_async_context(run_in_background(watching_loop))
         database = await stack.enter_async_context(open_database(settings.store.mongo_url))
         await stack.enter_async_context(run_in_background(follow_clock(database)))
-        defaults = await stack.enter_async_context(
-            reading_defaults(
-                database,
-                chosen=settings.access.strict_defaults,
-                url_to_protect=_url_to_protect(settings),
-            )
+        protected_url = await stack.enter_async_context(
+            reading_protected_url(database, _url_to_protect(settings))
         )
         # The probe reads MongoDB's clock, so that a process is not ready before it has that time.
         ping = partial(synchronize_clock, database, within_s=READINESS_S)
@@ -200,7 +174,9 @@ async def open_resources(
         )
         stack.enter_context(health.watching("rabbitmq", publisher.check, needs_broker=True))
         metrics.broker_connected.set_function(lambda: publisher.is_connected)
-        await stack.enter_async_context(_probes(settings, defaults, health, metrics))
+        http = settings.http
+        probes = serving_probes(http.health_host, http.health_port, health, metrics)
+        await stack.enter_async_context(probes)
         stores = mongo_stores(database)
         stores.photos.on_takedown(partial(record_takedowns_of, blobs=blobs))
         refused_events = RefusedEvents(
@@ -215,7 +191,7 @@ async def open_resources(
         yield Resources(
             settings=settings,
             database=database,
-            defaults=defaults,
+            protected_url=protected_url,
             stores=stores,
             blobs=blobs,
             publisher=publisher,

@@ -122,11 +122,8 @@ class HttpSettings(Section):
     """The number of API processes that share the port; each can use one CPU core. Each needs its
     own memory, and has its own `PHOTO_MAX_UPLOADS`. Other roles run only once. See
     docs/operations/running.md."""
-    health_host: Hosts | None = None
-    """A list of IP addresses on which ``PHOTO_HEALTH_PORT`` listens.
-
-    Containers use `0.0.0.0`. Default: `127.0.0.1`, except with legacy defaults.
-    """
+    health_host: Hosts = "127.0.0.1"
+    """A list of IP addresses on which ``PHOTO_HEALTH_PORT`` listens. Containers use `0.0.0.0`."""
     health_port: int = Field(0, ge=0, le=65_535)
     """The port for probes and metrics, in any role. 0 turns it off."""
     public_url: PublicUrlSetting = UNKNOWN
@@ -191,10 +188,8 @@ class AccessSettings(Section):
     """
 
     open_to_everybody: bool = False
-    """Allows the API to listen on a non-loopback address without keys or trusted proxies."""
-    strict_defaults: bool | None = None
-    """Chooses between strict and legacy defaults. Use the same value for all roles. Default:
-    `true`, except for installations that an earlier release created."""
+    """Allows an API without keys or trusted proxies to listen on a non-loopback address, or to have
+    a `PHOTO_PUBLIC_URL` that other machines reach."""
     api_keys: str = ""
     """The lines of a key file, separated by semicolons or line breaks."""
     api_keys_file: FilePath | None = None

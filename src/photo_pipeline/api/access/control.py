@@ -1,7 +1,7 @@
 """Identify the caller of each request, and refuse what its scopes do not allow."""
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import Final
@@ -63,27 +63,24 @@ _BEARER: Final = "bearer"
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class AccessControl:
-    """Who may call the API. If no keys or proxies are configured, ``keyless`` decides.
-
-    ``legacy_notice`` returns a warning if an earlier release's default settings apply.
-    """
+    """Who may call the API. If no keys or proxies are configured, ``keyless`` decides."""
 
     sessions: MongoSessions
     keyring: Keyring = field(default_factory=Keyring)
     proxies: TrustedProxies = field(default_factory=TrustedProxies)
     keyless: KeylessAccess = field(default_factory=KeylessAccess)
-    legacy_notice: Callable[[], str | None] = lambda: None
+    has_key_file: bool = False  # the API stays closed while that file has no valid key
 
     @property
     def enabled(self) -> bool:
         """Whether callers need a key."""
-        return bool(self.keyring.keys or self.proxies.networks)
+        return self.has_key_file or bool(self.keyring.keys or self.proxies.networks)
 
     def notice(self) -> str | None:
         """Return a warning for operators, or None."""
         if not self.enabled and self.keyless.is_behind_proxy:
             return self.keyless.notice
-        return self.legacy_notice()
+        return None
 
 
 ACCESS: Final = web.AppKey("access", AccessControl)

@@ -1,7 +1,6 @@
 """Decide which requests an API without keys accepts.
 
-With the strict defaults, it refuses foreign host names, and is open to other machines only if the
-operator allows it. Upgraded installations may keep the legacy defaults, which check neither.
+It refuses foreign host names, and is open to other machines only if the operator allows it.
 """
 
 from collections.abc import AsyncIterator
@@ -17,8 +16,8 @@ from photo_pipeline.errors import ForeignHostError, SettingsError, StoreUnavaila
 from photo_pipeline.http.addresses import is_loopback, leads_to_other_machine
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings import Settings
-from photo_pipeline.storage.defaults import Defaults
 from photo_pipeline.storage.mongo.client import READINESS_S, TIMEOUT_MS
+from photo_pipeline.storage.mongo.installation.protected_url import ProtectedUrl
 
 log = structlog.get_logger()
 
@@ -44,12 +43,7 @@ class KeylessAccess:
     names: HostNames = field(default_factory=HostNames)
     allowed: bool = False
     public_url: str = ""
-    defaults: Defaults = field(default_factory=lambda: Defaults(strict=False))
-
-    @property
-    def exposed(self) -> bool:
-        """Whether other machines can reach the API although the operator has not allowed it."""
-        return not (self.allowed or is_loopback(self.host))
+    protected: ProtectedUrl = field(default_factory=ProtectedUrl.absent)
 
     @property
     def is_behind_proxy(self) -> bool:
@@ -65,19 +59,15 @@ class KeylessAccess:
         )
 
     def accepts_host(self, request: web.Request) -> bool:
-        if self.defaults.strict is False:  # None means not known yet
-            return True
-        host = request.headers.get(hdrs.HOST, "")
-        return self.names.include(host) and not self.exposed
+        return self.names.include(request.headers.get(hdrs.HOST, ""))
 
     async def check(self, request: web.Request) -> None:
         """Raise ForeignHostError unless a caller without a key may use the API.
 
         Raises StoreUnavailableError until MongoDB has confirmed that the site needs no keys.
         """
-        if self.defaults.strict is None:  # MongoDB may just have become available
-            await self.defaults.known(READINESS_S)
-        if self.defaults.strict is None or self.defaults.protected_url:
+        is_known = await self.protected.wait(READINESS_S)  # MongoDB may just have become available
+        if not is_known or self.protected.url:
             raise StoreUnavailableError("MongoDB has not confirmed that this site needs no keys")
         if self.accepts_host(request):
             return
@@ -87,18 +77,18 @@ class KeylessAccess:
         raise ForeignHostError(
             f"the API has no keys, and {host} is not one of its names. A public site needs keys: "
             "check PHOTO_SETTINGS_FILE or COMPOSE_FILE, or make one with `photo-pipeline key`. "
-            "Without keys, call the API by localhost or an IP address; PHOTO_PUBLIC_URL would open "
-            "it to everybody who reaches that URL. See docs/reference/access.md#without-keys"
+            "Without keys, call the API by localhost or an IP address. "
+            "See docs/reference/access.md#without-keys"
         )
 
 
-def keyless_access(settings: Settings, defaults: Defaults) -> KeylessAccess:
+def keyless_access(settings: Settings, protected: ProtectedUrl) -> KeylessAccess:
     allowed = settings.access.open_to_everybody
     host = settings.http.http_host
     names = own_host_names(settings.http, local=allowed)
     public_url = settings.http.public_url.text
     return KeylessAccess(
-        host=host, names=names, allowed=allowed, public_url=public_url, defaults=defaults
+        host=host, names=names, allowed=allowed, public_url=public_url, protected=protected
     )
 
 
@@ -106,41 +96,46 @@ def keyless_access(settings: Settings, defaults: Defaults) -> KeylessAccess:
 async def serving_without_keys(keyless: KeylessAccess) -> AsyncIterator[None]:
     """Raise SettingsError if the API must not run without keys; warn if it is open to others.
 
-    If MongoDB is unavailable, the check happens later, and its error cancels the block.
+    If MongoDB is unavailable, the check of its site happens later, and its error cancels the block.
     """
-    can_decide_now = await keyless.defaults.known(READINESS_S) is not None
-    if can_decide_now:
-        _refuse_or_warn(keyless)
+    is_known = await keyless.protected.wait(READINESS_S)
+    _refuse_protected_site(keyless.protected)
+    _refuse_or_warn_if_open(keyless)
+    if is_known:
         yield
         return
-    async with run_in_background(_refuse_or_warn_later(keyless)):
+    async with run_in_background(_refuse_protected_site_later(keyless.protected)):
         yield
 
 
-def _refuse_or_warn(keyless: KeylessAccess) -> None:
-    if url := keyless.defaults.protected_url:
+def _refuse_protected_site(protected: ProtectedUrl) -> None:
+    if protected.url:
         raise SettingsError(
-            f"this database belongs to {url}, which requires API keys, but this process has none. "
-            "Set PHOTO_SETTINGS_FILE to the site's settings.env; with Compose, repair "
-            "COMPOSE_FILE with `./photo-pipeline up`. For a developer's copy of the "
-            "database, see docs/reference/access.md#without-keys"
+            f"this database belongs to {protected.url}, which requires API keys, but this process "
+            "has none. Set PHOTO_SETTINGS_FILE to the site's settings.env; with Compose, repair "
+            "COMPOSE_FILE with `./photo-pipeline up`. For a developer's copy of the database, make "
+            "a key with `photo-pipeline key`"
         )
-    if keyless.exposed and keyless.defaults.strict:
-        raise SettingsError(
-            f"PHOTO_HTTP_HOST={keyless.host} lets other machines call the API, which has no keys: "
-            f"{_DANGER}. Either {_REMEDY}"
-        )
-    if keyless.is_behind_proxy:
-        log.warning(
-            "api.open_to_everybody", host=keyless.host, url=keyless.public_url, danger=_DANGER
-        )
-    elif not is_loopback(keyless.host):
-        log.warning("api.open_to_everybody", host=keyless.host, danger=_DANGER)
 
 
-async def _refuse_or_warn_later(keyless: KeylessAccess) -> None:
-    if await keyless.defaults.known(QUIET_WAIT_S) is None:
-        remedy = _REMEDY if keyless.exposed else "wait for MongoDB, or correct PHOTO_MONGO_URL"
+async def _refuse_protected_site_later(protected: ProtectedUrl) -> None:
+    if not await protected.wait(QUIET_WAIT_S):
+        remedy = "wait for MongoDB, or correct PHOTO_MONGO_URL"
         log.warning("api.closed", reason="no keys, and MongoDB is not available yet", remedy=remedy)
-    await keyless.defaults.known()
-    _refuse_or_warn(keyless)
+    await protected.wait()
+    _refuse_protected_site(protected)
+
+
+def _refuse_or_warn_if_open(keyless: KeylessAccess) -> None:
+    if keyless.is_behind_proxy:
+        setting = f"PHOTO_PUBLIC_URL={keyless.public_url}"
+    elif not is_loopback(keyless.host):
+        setting = f"PHOTO_HTTP_HOST={keyless.host}"
+    else:
+        return
+    if not keyless.allowed:
+        raise SettingsError(
+            f"{setting} lets other machines call the API, which has no keys: {_DANGER}. "
+            f"Either {_REMEDY}"
+        )
+    log.warning("api.open_to_everybody", setting=setting, danger=_DANGER)

@@ -1,6 +1,6 @@
 """Set up the access control from the settings."""
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, nullcontext
 
 from photo_pipeline.api.access.api_keys.key_file import following_key_file
@@ -18,20 +18,16 @@ from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 async def open_access(
     settings: AccessSettings,
     sessions: MongoSessions,
-    host: str,
-    *,
-    keyless: KeylessAccess | None = None,
-    notice: Callable[[], str | None] = lambda: None,
+    keyless: KeylessAccess,
     health: Health | None = None,
 ) -> AsyncIterator[AccessControl]:
-    """Yield the access control of an API on *host*; raise SettingsError for invalid settings.
+    """Yield the access control of an API; raise SettingsError for invalid settings.
 
     If the API has no keys, *keyless* decides whether it may be open to other machines.
     """
     with reading_setting("PHOTO_GROUP_SCOPES"):
         scopes = parse_group_scopes(settings.group_scopes)
     keyring = Keyring()
-    keyless = keyless or KeylessAccess(host=host)
     access = AccessControl(
         sessions=sessions,
         keyring=keyring,
@@ -42,7 +38,7 @@ async def open_access(
             scopes=scopes,
         ),
         keyless=keyless,
-        legacy_notice=notice,
+        has_key_file=settings.api_keys_file is not None,
     )
     if settings.api_keys_file is not None:
         async with following_key_file(settings.api_keys_file, keyring, health):

@@ -1,13 +1,12 @@
 """Serve liveness, readiness and metrics on the probe port of every role."""
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from functools import partial
 from typing import Any, Final
 
 import structlog
 from aiohttp import web
-from aiohttp.typedefs import Handler
 from prometheus_client.aiohttp import make_aiohttp_handler
 
 from photo_pipeline.http.listening import listen
@@ -20,9 +19,6 @@ from photo_pipeline.running.health.checks import Health
 log = structlog.get_logger()
 
 HEALTH: Final = web.AppKey("health", Health)
-MaySeeAll = Callable[[str], bool]
-"""Returns whether the caller at an IP address may read metrics and the reasons of failed checks."""
-_MAY_SEE_ALL: Final[web.AppKey[MaySeeAll]] = web.AppKey("may_see_all")
 
 
 async def get_healthz(_: web.Request) -> web.Response:
@@ -32,7 +28,7 @@ async def get_healthz(_: web.Request) -> web.Response:
 
 async def get_readyz(request: web.Request) -> web.Response:
     """Return 200 if the process is ready, else 503; always with the result of each check."""
-    return await readiness(request.app[HEALTH], with_reasons=_may_see_all(request))
+    return await readiness(request.app[HEALTH])
 
 
 async def readiness(health: Health, *, with_reasons: bool = True) -> web.Response:
@@ -65,33 +61,16 @@ def health_routes(metrics: Metrics) -> list[web.RouteDef]:
     ]
 
 
-def _may_see_all(request: web.Request) -> bool:
-    return request.app[_MAY_SEE_ALL](request.remote or "")
-
-
-@web.middleware
-async def _protect_metrics(request: web.Request, handler: Handler) -> web.StreamResponse:
-    if request.path.startswith("/metrics") and not _may_see_all(request):
-        raise web.HTTPForbidden(text="only this machine may read them; set PHOTO_HEALTH_HOST")
-    return await handler(request)
-
-
 @asynccontextmanager
 async def serving_probes(
-    host: str,
-    port: int,
-    health: Health,
-    metrics: Metrics,
-    *,
-    may_see_all: MaySeeAll = lambda _: True,
+    host: str, port: int, health: Health, metrics: Metrics
 ) -> AsyncIterator[None]:
     """Serve probes and metrics while the block runs, unless *port* is 0."""
     if not port:
         yield
         return
-    app = web.Application(middlewares=[observe, _protect_metrics])
+    app = web.Application(middlewares=[observe])
     app[HEALTH] = health
-    app[_MAY_SEE_ALL] = may_see_all
     app[METRICS] = metrics
     app.add_routes(with_slashes(health_routes(metrics)))
     app.on_response_prepare.append(set_common_headers)

@@ -27,7 +27,6 @@ from pymongo.read_concern import ReadConcern
 from photo_pipeline.errors import IndexRefusedError, SettingsError, StoreUnavailableError
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.settings.url_in_file import UrlInFile
-from photo_pipeline.storage.mongo.installation.first_defaults import began_strict
 from photo_pipeline.text.connection_errors import plain_reason
 
 log = structlog.get_logger()
@@ -229,8 +228,6 @@ async def create_indexes(collection: Collection, indexes: Sequence[IndexModel]) 
     database: Database = collection.database  # type: ignore[assignment]  # Motor's types lack it
     await check(database)  # without a server, fail now instead of after the long timeout
     with mongo_errors(), pymongo.timeout(INDEXING_TIMEOUT_S):
-        # Record whether this installation is new, before the indexes create its collections.
-        await began_strict(database)
         try:
             await collection.create_indexes(list(indexes))
         except OperationFailure as error:  # a lost connection or primary raises another class

@@ -15,13 +15,12 @@ from photo_pipeline.domain.presets.stored import blurs_plates, review_words
 from photo_pipeline.errors import SetupError
 from photo_pipeline.extensions import search_role_name, stage_names
 from photo_pipeline.http.addresses import leads_to_other_machine
-from photo_pipeline.migrations.legacy_defaults import insecure_defaults
 from photo_pipeline.roles.presets_file import any_preset, any_preset_reads_text, preset_warnings
 from photo_pipeline.running.lifecycle import wait_for_stop
 from photo_pipeline.settings import Settings, setting_sources
 from photo_pipeline.subscribers import load
 from photo_pipeline.tools.check import own_presets, processing, public_site
-from photo_pipeline.tools.check.access import check_access, check_probes
+from photo_pipeline.tools.check.access import check_access
 from photo_pipeline.tools.check.backups import check_backup
 from photo_pipeline.tools.check.finding import Check, Finding, Severity, failed, warning
 from photo_pipeline.tools.check.report import CheckReport
@@ -66,8 +65,6 @@ def checks(roles: Sequence[str], settings: Settings) -> Iterator[tuple[str, Chec
     yield "storage", partial(check_storage, settings)
     if "api" in roles:
         yield from _api_checks(settings)
-    elif insecure_defaults(settings, roles):
-        yield "probes", partial(check_probes, settings)
     if stages := [role for role in roles if role in stage_names()]:
         yield "stages", partial(processing.check_stages, stages, settings.work)
         if DETECT in stages:

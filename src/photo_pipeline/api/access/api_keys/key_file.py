@@ -11,7 +11,14 @@ from typing import Final
 import structlog
 
 from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
-from photo_pipeline.api.access.api_keys.keys import ApiKey, Keyring, key_line, make_key, parse_keys
+from photo_pipeline.api.access.api_keys.keys import (
+    ApiKey,
+    Keyring,
+    ParsedKeys,
+    key_line,
+    make_key,
+    parse_valid_keys,
+)
 from photo_pipeline.api.access.caller import parse_scopes
 from photo_pipeline.errors import SettingsError, reading_setting
 from photo_pipeline.running.health.checks import Health
@@ -30,8 +37,8 @@ async def following_key_file(
     """Keep *keyring* up to date with the file at *path* while the block runs.
 
     The file is read again every few seconds, and at once after SIGHUP. Raises SettingsError if the
-    file is invalid at the start. If it becomes invalid later, the keys stay as they are, and an
-    optional check of *health* fails.
+    file is invalid at the start. If it becomes invalid later, only its valid lines apply, so that
+    a mistake never keeps a removed key working. An optional check of *health* then fails.
     """
     with reading_setting("PHOTO_API_KEYS_FILE"):
         keyring.keys = await asyncio.to_thread(read_keys, path)
@@ -39,24 +46,18 @@ async def following_key_file(
 
     async def reload(signalled: bool) -> None:  # noqa: FBT001  # a callback
         nonlocal last_error
-        try:
-            keys = await asyncio.to_thread(read_keys, path)
-        except ValueError as error:
-            if signalled or last_error != str(error):  # do not repeat the error at every check
-                log.error("keys.invalid", error=str(error), kept=len(keyring.keys))
-            last_error = str(error)
-            return
-        last_error = ""
+        keys, errors = await asyncio.to_thread(_read_valid_keys, path)
+        error = errors[0] if errors else ""
+        if error and (signalled or error != last_error):  # do not repeat it at every check
+            log.error("keys.invalid", error=error, valid=len(keys))
+        last_error = error
         if signalled or keys != keyring.keys:
             keyring.keys = keys
             log.info("keys.loaded", names=",".join(sorted({key.name for key in keys})))
 
     async def check_loaded() -> None:
         if last_error:
-            raise SettingsError(
-                "the old keys are still in use, because PHOTO_API_KEYS_FILE cannot be loaded: "
-                f"{last_error}"
-            )
+            raise SettingsError(f"only the valid lines of PHOTO_API_KEYS_FILE apply: {last_error}")
 
     health = health or Health()
     with health.watching("keys file", check_loaded, optional=True):
@@ -66,11 +67,16 @@ async def following_key_file(
 
 def read_keys(path: Path) -> tuple[ApiKey, ...]:
     """Return the keys in the file at *path*; raise ValueError if it is invalid."""
-    text = read_text(path)
+    return _read_valid_keys(path).all_keys()
+
+
+def _read_valid_keys(path: Path) -> ParsedKeys:
     try:
-        return parse_keys(text)
+        text = read_text(path)
     except ValueError as error:
-        raise ValueError(f"{path}: {error}") from None
+        return ParsedKeys(keys=(), errors=(str(error),))
+    keys, errors = parse_valid_keys(text)
+    return ParsedKeys(keys, tuple(f"{path}: {error}" for error in errors))
 
 
 def print_new_key(

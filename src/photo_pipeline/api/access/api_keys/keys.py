@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from hashlib import sha256
 from hmac import compare_digest
-from typing import Final
+from typing import Final, NamedTuple
 
 from photo_pipeline.api.access.api_keys.key_limits import UNLIMITED, KeyLimits
 from photo_pipeline.api.access.caller import Caller, Scope, parse_scopes
@@ -40,6 +40,22 @@ class ApiKey:
         return Caller(self.name, self.scopes, limits=self.limits, key_id=key_id)
 
 
+class ParsedKeys(NamedTuple):
+    """The keys of the valid lines, and why the other lines are invalid.
+
+    An error has the number of its line, but never the text, which may contain a key.
+    """
+
+    keys: tuple[ApiKey, ...]
+    errors: tuple[str, ...]
+
+    def all_keys(self) -> tuple[ApiKey, ...]:
+        """Return the keys; raise ValueError if a line is invalid, or if there is no key."""
+        if self.errors:
+            raise ValueError(self.errors[0])
+        return self.keys
+
+
 def make_key() -> str:
     return KEY_PREFIX + secrets.token_urlsafe(RANDOM_BYTES)
 
@@ -63,10 +79,14 @@ def key_line(name: str, scopes: Iterable[Scope], key: str, limits: KeyLimits = U
 
 
 def parse_keys(text: str) -> tuple[ApiKey, ...]:
+    """Parse a key file that must have no error, or raise ValueError."""
+    return parse_valid_keys(text).all_keys()
+
+
+def parse_valid_keys(text: str) -> ParsedKeys:
     """Parse keys, one per line or separated by semicolons. A line that begins with ``#`` has none.
 
-    Several keys may have the same name, so that a key can be rotated without downtime. Raises
-    ValueError with the number of the line, but never its text, which may contain a key.
+    Several keys may have the same name, so that a key can be rotated without downtime.
     """
     lines = ["" if line.lstrip().startswith("#") else line for line in text.split("\n")]
     return _parse_lines(lines)
@@ -76,23 +96,27 @@ def parse_key_setting(text: str) -> tuple[ApiKey, ...]:
     """Parse ``PHOTO_API_KEYS`` like a file. In a single line, keys may follow a leading comment."""
     if "\n" in text.strip():
         return parse_keys(text)
-    return _parse_lines([text.strip()])
+    return _parse_lines([text.strip()]).all_keys()
 
 
-def _parse_lines(lines: Iterable[str]) -> tuple[ApiKey, ...]:
+def _parse_lines(lines: Iterable[str]) -> ParsedKeys:
     keys: dict[bytes, ApiKey] = {}
+    ambiguous: set[bytes] = set()  # either of a key's lines may grant too much, so neither applies
+    errors = []
     for number, line in enumerate(lines, 1):
         try:
             keys_of_line = list(_parse_line(line))
         except ValueError as error:
-            raise ValueError(f"line {number}: {error}") from None
+            errors.append(f"line {number}: {error}")
+            continue
         for key in keys_of_line:
-            if key.digest in keys and keys[key.digest] != key:
-                raise ValueError(f"line {number}: this key has another line already")
-            keys[key.digest] = key
-    if not keys:  # a half-written file must not open the API to everybody
-        raise ValueError("has no key")
-    return tuple(keys.values())
+            if keys.setdefault(key.digest, key) != key:
+                errors.append(f"line {number}: this key has another line already")
+                ambiguous.add(key.digest)
+    if not keys:
+        errors.append("has no key")
+    valid_keys = (key for key in keys.values() if key.digest not in ambiguous)
+    return ParsedKeys(tuple(valid_keys), tuple(errors))
 
 
 def _parse_line(line: str) -> Iterator[ApiKey]:

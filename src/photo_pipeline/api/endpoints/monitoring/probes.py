@@ -41,7 +41,7 @@ async def get_metrics(request: web.Request) -> web.StreamResponse:
 
 async def _may_operate(request: web.Request) -> bool:
     access = request.app[ACCESS]
-    if not access.enabled and access.keyless.defaults.strict is None:
+    if not access.enabled and not access.keyless.protected.is_known:
         # `identify` would wait for MongoDB, but the response must say why MongoDB is unavailable.
         return access.keyless.accepts_host(request)
     try:

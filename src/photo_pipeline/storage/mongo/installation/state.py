@@ -14,7 +14,6 @@ from photo_pipeline.storage.mongo.client import (
     upsert,
     upsert_if,
 )
-from photo_pipeline.storage.mongo.installation.first_defaults import began_strict
 
 PHOTO_STORAGE: Final = "photo storage"
 _HEARTBEAT: Final = "storage heartbeat"
@@ -65,10 +64,6 @@ class MongoStorageRecords:
             "used_at": record.used_at,
         }
         if instead_of is None:
-            # `began_strict` also records whether the installation is new. Call it before the
-            # insert, which would make a new installation look like an existing one.
-            with mongo_errors():
-                await began_strict(self._database)
             await insert(self._collection, document)
         else:
             unchanged = {"_id": self._name, "storage": instead_of.id, "used_at": instead_of.used_at}
