@@ -37,6 +37,7 @@ from photo_pipeline.domain.stage import (
     Subject,
 )
 from photo_pipeline.domain.status import (
+    OUTBOX_EVENTS,
     EventType,
     PhotoStatus,
     ReplacementStatus,
@@ -198,7 +199,12 @@ class TimelineEntry(_Facts):
     statement: str | None = Field(None, exclude_if=_is_none)  # of a decision, for the owner
     report: Report | None = Field(None, exclude_if=_is_none)
     closed_reports: int | None = Field(None, exclude_if=_is_none)  # how many a decision has closed
-    published_as: EventType | None = Field(None, exclude_if=_is_none)  # one of HIDING_EVENTS
+    published_as: EventType | None = Field(None, exclude_if=_is_none)  # one of EDIT_EVENTS
+
+    @property
+    def fills_outbox(self) -> bool:
+        """Whether the change has an event for subscribers, which waits in the outbox."""
+        return self.type in OUTBOX_EVENTS or self.published_as is not None
 
 
 class Preservation(_Facts):

@@ -59,8 +59,8 @@ class EventType(StrEnum):
     PHOTO_UNDECIDED = "photo.undecided"  #: A moderator withdrew the decision.
     PHOTO_DISMISSED = "photo.dismissed"  #: A moderator closed the reports without a decision.
     PHOTO_EDITED = "photo.edited"  #: A text, the metadata, `private` or the file changed.
-    PHOTO_HIDDEN = "photo.hidden"  #: `private` became true. Needs `PHOTO_HIDING_EVENTS`.
-    PHOTO_UNHIDDEN = "photo.unhidden"  #: `private` became false. Needs `PHOTO_HIDING_EVENTS`.
+    PHOTO_HIDDEN = "photo.hidden"  #: `private` became true.
+    PHOTO_UNHIDDEN = "photo.unhidden"  #: `private` became false.
 
 
 # A redelivered message restarts a running stage, and a parallel attempt may finish a retrying one.
@@ -106,12 +106,12 @@ REPORT_EVENTS: Final = frozenset({EventType.PHOTO_REPORTED, EventType.PHOTO_DISM
 
 REVIEW_EVENTS: Final = VERDICT_EVENTS | REPORT_EVENTS
 
-HIDING_EVENTS: Final = frozenset({EventType.PHOTO_HIDDEN, EventType.PHOTO_UNHIDDEN})
-"""Only outcome events have these types. Timelines and status streams have ``photo.edited`` instead,
-because earlier releases refuse a status document with an unknown type."""
-
-OUTBOX_EVENTS: Final = REVIEW_EVENTS | HIDING_EVENTS | {EventType.PHOTO_RESTORED}
+OUTBOX_EVENTS: Final = REVIEW_EVENTS | {EventType.PHOTO_RESTORED}
 """Events for subscribers that may occur during a run, and wait in the photo's outbox."""
+
+EDIT_EVENTS: Final = frozenset({EventType.PHOTO_HIDDEN, EventType.PHOTO_UNHIDDEN})
+"""These wait in the outbox too. Timelines and status streams have ``photo.edited`` for all of them,
+and for changes that subscribers do not get, so an entry names its event in ``published_as``."""
 
 WITHOUT_STATUS: Final = REVIEW_EVENTS | {EventType.PHOTO_EDITED}
 """Events that leave the status of the photo as it is."""

@@ -10,7 +10,7 @@ import structlog
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.claims import Claims
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.privacy import hiding_claims, privacy_changes, with_hiding_event
+from photo_pipeline.domain.privacy import hiding_claims, privacy_changes
 from photo_pipeline.domain.removal.deletion_claims import deletion_claims, deletion_claims_changes
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import new_trash
@@ -71,14 +71,7 @@ def restore_photos(
     return restore
 
 
-def set_private(
-    photos: Photos,
-    owners: MongoOwners,
-    outbox: Outbox,
-    *,
-    private: bool,
-    hiding_events: bool = False,
-) -> Action:
+def set_private(photos: Photos, owners: MongoOwners, outbox: Outbox, *, private: bool) -> Action:
     """Return the action ``hide`` or ``unhide``."""
 
     async def is_kept_by_ban(job: StoredJob, photo: Photo) -> bool:
@@ -91,8 +84,7 @@ def set_private(
             return []
         at = decision_time(photo)
         after = before.plus(job.claim, at) if private else job.withdraw(before, at)
-        changes = [change.made_by(job.actor) for change in privacy_changes(photo, after, at=at)]
-        return with_hiding_event(photo, changes, enabled=hiding_events)
+        return [change.made_by(job.actor) for change in privacy_changes(photo, after, at=at)]
 
     async def switch(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
         try:

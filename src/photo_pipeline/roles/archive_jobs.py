@@ -12,10 +12,10 @@ from typing import Final
 import structlog
 
 from photo_pipeline.broker.consumer import Usable
-from photo_pipeline.domain.messages import OutcomeEvent, outcome_of_run, verdict_events
+from photo_pipeline.domain.messages import OutcomeEvent, outbox_events, outcome_of_run
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, PhotoResult, Result, StoredJob
-from photo_pipeline.domain.status import EventType, PhotoStatus
+from photo_pipeline.domain.status import EDIT_EVENTS, EventType, PhotoStatus
 from photo_pipeline.errors import PermanentError
 from photo_pipeline.jobs import runner as jobs
 from photo_pipeline.jobs.actions import DONE, SKIPPED, Action
@@ -67,8 +67,9 @@ def _latest_outcomes(photo: Photo, public_url: PublicUrl) -> list[OutcomeEvent]:
     outcome = next(filter(None, outcomes), None)
     if outcome is None:
         return []
-    events = verdict_events(photo, public_url)
-    verdicts = [each for each in events if each.type is not EventType.PHOTO_REPORTED]
+    events = outbox_events(photo, public_url)
+    ignored = {EventType.PHOTO_REPORTED, *EDIT_EVENTS}
+    verdicts = [each for each in events if each.type not in ignored]
     return [outcome, *(each for each in verdicts if each.revision > outcome.revision)]
 
 

@@ -158,10 +158,7 @@ def _job_runner(
     detector_reports = MongoHealthReports(resources.database, "detectors")
     gate_problems = GateProblems(detector_reports.failed_checks, resources.search.ask)
     reprocess = Reprocess(stores.jobs, photos, stores.blocklist, job_outbox, gate_problems)
-    hiding_events = resources.settings.broker.hiding_events
-    switch_private = partial(
-        set_private, photos, stores.owners, job_outbox, hiding_events=hiding_events
-    )
+    switch_private = partial(set_private, photos, stores.owners, job_outbox)
     erase = Erase(
         stores=stores,
         blobs=blobs,

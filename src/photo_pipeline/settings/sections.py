@@ -74,10 +74,6 @@ class BrokerSettings(Section):
     subscribers: Names | None = None
     """A list of the subscribers that this installation runs, or `none`. Use the same value for all
     roles. Default: all."""
-    hiding_events: bool = False
-    """Publishes the events `photo.hidden` and `photo.unhidden`, which the Python client of release
-    0.5.0 refuses. Use the same value for all roles and for `recover`. See
-    docs/reference/webhooks.md."""
 
 
 class StoreSettings(Section):

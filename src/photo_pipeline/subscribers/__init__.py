@@ -12,7 +12,7 @@ from typing import Final
 
 from photo_pipeline import extensions
 from photo_pipeline.domain.messages import OUTCOMES, OutcomeEvent
-from photo_pipeline.domain.status import OUTBOX_EVENTS, EventType
+from photo_pipeline.domain.status import EDIT_EVENTS, OUTBOX_EVENTS, EventType
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings
@@ -62,7 +62,7 @@ A subscriber with several receivers yields a handler for each, by an id that sta
 restart. Each receiver then has its own queue, retries and dead letters."""
 
 
-ALL_EVENTS: Final = OUTCOMES | OUTBOX_EVENTS | {EventType.PHOTO_DELETED}
+ALL_EVENTS: Final = OUTCOMES | OUTBOX_EVENTS | EDIT_EVENTS | {EventType.PHOTO_DELETED}
 
 DEFAULT_EVENTS: Final = OUTCOMES | {EventType.PHOTO_APPROVED, EventType.PHOTO_REJECTED}
 """The default leaves out the events that subscribers written for release 0.1.0 do not know."""
@@ -76,8 +76,8 @@ class Subscriber:
 
     events: frozenset[EventType] = DEFAULT_EVENTS
     """The event types to handle. By default: a photo is done or has failed, or a moderator has
-    decided. ALL_EVENTS adds deletions, restores, reports and withdrawn decisions, and with
-    PHOTO_HIDING_EVENTS also hiding."""
+    decided. ALL_EVENTS adds deletions, restores, reports, withdrawn decisions, hiding and
+    edits."""
 
     reads_files: bool = False
     """Whether events wait while the photo storage is unavailable."""

@@ -25,7 +25,7 @@ import structlog
 from photo_pipeline.domain.document import StatusDocument, unsigned
 from photo_pipeline.domain.messages import OutcomeEvent
 from photo_pipeline.domain.photo import OriginalFile, Photo
-from photo_pipeline.domain.status import HIDING_EVENTS, OUTBOX_EVENTS, EventType, PhotoStatus
+from photo_pipeline.domain.status import EDIT_EVENTS, OUTBOX_EVENTS, EventType, PhotoStatus
 from photo_pipeline.errors import ArchiveCorruptError, BlobUnavailableError, MissingBlobError
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.running.lifecycle import finish_all
@@ -331,7 +331,7 @@ async def _single_chunk(data: bytes) -> Bytes:
 
 SUBSCRIBER: Final = Subscriber(
     open=open_subscriber,
-    events=ALL_EVENTS - HIDING_EVENTS,  # hiding changes no file
+    events=ALL_EVENTS - EDIT_EVENTS,  # they change no file
     reads_files=True,
     missing_setting=missing_setting,
 )

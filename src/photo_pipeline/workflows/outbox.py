@@ -138,8 +138,7 @@ async def _publish_events(photo: Photo, publisher: Publisher) -> None:
     """Publish the pending events in their order, without clearing the outbox."""
     events = []
     if photo.owed_since:
-        events += messages.verdict_events(photo, publisher.public_url, since=photo.owed_since)
-        events += messages.hiding_events(photo, publisher.public_url, since=photo.owed_since)
+        events += messages.outbox_events(photo, publisher.public_url, since=photo.owed_since)
     if _deletion_is_pending(photo):
         events.append(messages.deletion_event(photo, publisher.public_url))
     for event in sorted(events, key=lambda each: each.revision):

@@ -1,6 +1,5 @@
 """The records of takedowns: who writes them, and what ``recover`` makes of them."""
 
-from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 from unittest.mock import AsyncMock
@@ -9,7 +8,7 @@ import pytest
 
 from photo_pipeline.api.services.erasure import start_owner_erasure, start_photo_erasure
 from photo_pipeline.domain.actor import NOBODY, Actor
-from photo_pipeline.domain.messages import hiding_events, verdict_events
+from photo_pipeline.domain.messages import outbox_events
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Erasure, utc_now
 from photo_pipeline.domain.privacy import Privacy, privacy_of
@@ -150,9 +149,7 @@ async def test_a_recreated_photo_is_private_again(library: Library) -> None:
     assert (await library.get(photo.id)).private
 
 
-async def test_recover_leaves_a_requested_hiding_event_in_the_outbox(library: Library) -> None:
-    broker = library.settings.broker.model_copy(update={"hiding_events": True})
-    library = replace(library, settings=replace(library.settings, broker=broker))
+async def test_recover_leaves_the_hiding_event_in_the_outbox(library: Library) -> None:
     photos = library.stores.photos
     before = await library.get(await library.add())
     await photos.clear_outbox(before.id, before.run)
@@ -162,7 +159,7 @@ async def test_recover_leaves_a_requested_hiding_event_in_the_outbox(library: Li
 
     photo = await library.get(before.id)
     assert photo.owed_since is not None
-    (event,) = hiding_events(photo, UNKNOWN, since=photo.owed_since)
+    (event,) = outbox_events(photo, since=photo.owed_since)
     assert (event.type, event.photo.public) == ("photo.hidden", False)
     await photos.clear_outbox(photo.id, photo.run, seen=photo.revision)
     assert (await library.get(photo.id)).owed_since is None
@@ -295,7 +292,7 @@ async def test_stopped_erasure_is_not_reused(library: Library) -> None:
 
 async def test_an_erasure_by_the_owner_does_not_drop_a_waiting_rejection(library: Library) -> None:
     photo_id, handle = await add_rejected(library), AsyncMock()
-    (event,) = verdict_events(await library.get(photo_id))
+    (event,) = outbox_events(await library.get(photo_id))
     await library.erase_by_owner(photo_id)
     await WithoutErasedData(handle, library.stores, UNKNOWN)(event)
     (sent,) = handle.call_args.args

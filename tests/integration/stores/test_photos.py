@@ -20,7 +20,7 @@ from photo_pipeline.domain.photo import (
     utc_now,
 )
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.privacy import privacy_changes, with_hiding_event
+from photo_pipeline.domain.privacy import privacy_changes
 from photo_pipeline.domain.removal.trash import new_trash, undeleted
 from photo_pipeline.domain.review_changes import photo_judged
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
@@ -261,8 +261,7 @@ def _rejection(photo: Photo) -> changes.Change:
 
 def _hiding(photo: Photo) -> changes.Change:
     at = utc_now()
-    hiding = privacy_changes(photo, only(Claim(at=at), at), at=at)
-    return with_hiding_event(photo, hiding, enabled=True)[0]
+    return privacy_changes(photo, only(Claim(at=at), at), at=at)[0]
 
 
 @FAKE_AND_REAL

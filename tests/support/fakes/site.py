@@ -39,8 +39,7 @@ def job_actions(world: World, services: Services) -> dict[JobAction, Action]:
     """Return the actions of the role ``reconcile``, except the erasure."""
     photos = world.photos
     outbox = outbox_of(world)
-    hiding_events = services.settings.broker.hiding_events
-    switch_private = partial(set_private, photos, world.owners, outbox, hiding_events=hiding_events)
+    switch_private = partial(set_private, photos, world.owners, outbox)
     jobs = services.all_stores.jobs
     return {
         JobAction.REPROCESS: Reprocess(jobs, photos, world.blocklist, outbox, no_gate_problem),

@@ -9,7 +9,7 @@ import pytest
 from aiohttp import FormData, web
 from aiohttp.test_utils import TestClient, TestServer, make_mocked_request
 
-from photo_pipeline.domain.messages import deletion_event, outcome_of_run, verdict_events
+from photo_pipeline.domain.messages import deletion_event, outbox_events, outcome_of_run
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.http.path_prefix import PUBLIC_URL, public_path
@@ -131,7 +131,7 @@ async def test_events_have_absolute_urls(world: World, photo: Photo) -> None:
     event = world.publisher.outcomes[-1]
     assert event.photo.links.self == f"{PUBLIC}/status/{photo.id}"
     events = [event, deletion_event(photo, PUBLIC), outcome_of_run(photo, 1, PUBLIC)]
-    for each in [*events, *verdict_events(photo, PUBLIC)]:
+    for each in [*events, *outbox_events(photo, PUBLIC)]:
         assert each is not None
         assert incomplete(each.encode().decode()) == []
 

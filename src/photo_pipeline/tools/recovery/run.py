@@ -118,7 +118,6 @@ async def _takedown_recovery(
         had_archive=archive_or_last_use is not None,
         plans=plans,
         max_pixels=settings.work.max_pixels,
-        hiding_events=settings.broker.hiding_events,
     )
 
 

@@ -24,7 +24,7 @@ from photo_pipeline.domain.photo import (
 from photo_pipeline.domain.presets.combining import combinations
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.privacy import privacy_changes, with_hiding_event
+from photo_pipeline.domain.privacy import privacy_changes
 from photo_pipeline.domain.removal import takedowns
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
 from photo_pipeline.domain.removal.deletion_claims import deletion_claims, deletion_claims_changes
@@ -72,7 +72,6 @@ class TakedownRecovery:
     had_archive: bool
     plans: Callable[[], Plans]  # called only when needed, because it loads the stages
     max_pixels: int
-    hiding_events: bool = False
     unknown_presets: dict[str, str | None] = field(default_factory=dict)
     published: set[str] = field(default_factory=set)
     made_private: set[str] = field(default_factory=set)
@@ -240,8 +239,7 @@ class TakedownRecovery:
             if not takedowns.lacks_change(current, lost):
                 return []
             label = await label_to_hold(current, self.stores.blocklist)
-            changes = restoring.lost_replacement(current, lost, label)
-            return with_hiding_event(current, changes, enabled=self.hiding_events)
+            return restoring.lost_replacement(current, lost, label)
 
         if (await update_photo(self.stores.photos, photo.id, decide)).applied:
             self.report_private(photo.id, "its new file is lost, and it keeps the earlier one")
@@ -409,8 +407,7 @@ class TakedownRecovery:
             if planned is None and details.preset_version != photo.preset.version:
                 self.unknown_presets[photo.id] = details.preset
             label = await label_to_hold(photo, stores.blocklist)
-            changes = restoring.repeated_restriction(photo, record, planned, label)
-            return with_hiding_event(photo, changes, enabled=self.hiding_events)
+            return restoring.repeated_restriction(photo, record, planned, label)
 
         result = await update_even_in_trash(stores.photos, record.subject, decide)
         if not result.applied:
@@ -421,8 +418,7 @@ class TakedownRecovery:
         claims = record.details.claims
         if claims is None or photo.status is PhotoStatus.DELETED:
             return []
-        changes = privacy_changes(photo, claims, at=record.at)
-        return with_hiding_event(photo, changes, enabled=self.hiding_events)
+        return privacy_changes(photo, claims, at=record.at)
 
     def _find_preset(self, details: TakedownDetails, own: Preset) -> PlannedPreset | None:
         """Return the recorded preset, which may have kept the restrictions of an earlier one."""

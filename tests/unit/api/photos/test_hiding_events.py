@@ -5,17 +5,13 @@ from datetime import timedelta
 import pytest
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import HIDING_EVENTS
-from photo_pipeline.settings import read_settings
 from support.fakes.outbox import outbox_of
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import make_photo
 
 pytestmark = pytest.mark.mongodb
 
-
-WITH_EVENTS = read_settings({"PHOTO_TRASH_S": "3600", "PHOTO_HIDING_EVENTS": "true"})
-with_events = pytest.mark.parametrize("site", [WITH_EVENTS], indirect=True, ids=["asked"])
+HIDING_EVENTS = ("photo.hidden", "photo.unhidden")
 
 
 async def set_private(site: FakeSite, *, private: bool) -> None:
@@ -33,14 +29,6 @@ async def pending(site: FakeSite) -> list[str]:
     return [photo.id async for photo in site.world.photos.pending_outbox(later)]
 
 
-async def test_nothing_is_published_unasked(site: FakeSite) -> None:
-    await set_private(site, private=True)
-    await site.run_job("unhide", {"owner": "ada"})
-    assert published(site) == []
-    assert await pending(site) == []
-
-
-@with_events
 async def test_repeated_request_publishes_one_event(site: FakeSite) -> None:
     for private in (True, True, False, False):
         await set_private(site, private=private)
@@ -49,7 +37,6 @@ async def test_repeated_request_publishes_one_event(site: FakeSite) -> None:
     assert await pending(site) == []
 
 
-@with_events
 async def test_timelines_and_streams_have_no_new_type(site: FakeSite) -> None:
     await set_private(site, private=True)
     assert site.world.publisher.hints[-1].type == "photo.edited"
@@ -58,7 +45,6 @@ async def test_timelines_and_streams_have_no_new_type(site: FakeSite) -> None:
     assert stored.timeline[-1].type == "photo.edited"
 
 
-@with_events
 async def test_jobs_publish_only_changes_of_private(site: FakeSite) -> None:
     await set_private(site, private=True)
     await site.run_job("hide", {"owner": "ada"})
@@ -67,7 +53,6 @@ async def test_jobs_publish_only_changes_of_private(site: FakeSite) -> None:
     assert site.world.publisher.outcomes[-1].job == job["id"]
 
 
-@with_events
 async def test_photo_in_trash_is_never_announced_as_public(site: FakeSite) -> None:
     await site.delete(site.owner)
     await set_private(site, private=True)
@@ -77,7 +62,6 @@ async def test_photo_in_trash_is_never_announced_as_public(site: FakeSite) -> No
     assert types.count("photo.deleted") == 1
 
 
-@with_events
 async def test_event_survives_a_crash_and_a_concurrent_dispatch(
     site: FakeSite, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -32,16 +32,10 @@ from photo_pipeline.api.services.runs import changed_response
 from photo_pipeline.api.uploading import fields
 from photo_pipeline.domain.changes import Change, has_edits, photo_edited
 from photo_pipeline.domain.document import StatusDocument
-from photo_pipeline.domain.messages import latest_event
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
-from photo_pipeline.domain.privacy import (
-    privacy_changes,
-    requested_claims,
-    with_claims,
-    with_hiding_event,
-)
+from photo_pipeline.domain.privacy import privacy_changes, requested_claims, with_claims
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.texts.fields import EDITABLE, EDITABLE_DETAILS, PLAIN
 from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
@@ -196,9 +190,6 @@ async def edit_photo(request: web.Request) -> web.Response:
             at = decision_time(photo)
             claims = requested_claims(photo, private=private, by_owner=is_users_choice, at=at)
             changes = [change.made_by(actor) for change in privacy_changes(photo, claims, at=at)]
-            changes = with_hiding_event(
-                photo, changes, enabled=services.settings.broker.hiding_events
-            )
             photo = with_claims(photo, claims)
         run_start = await picture_edits.picture_change(body, photo, services)
         if run_start is None and "owner" in new_values:
@@ -216,7 +207,7 @@ async def edit_photo(request: web.Request) -> web.Response:
         if run_start is not None:
             picture_edits.start_run(photo, services)
         else:
-            _publish_edit(photo, services)
+            services.publish(photo)
         await _record_for_recovery(photo, body, services)
     response = changed_response(request, photo)
     if ignored := _ignored_names(sent_body, unwritable, photo):
@@ -236,15 +227,6 @@ async def _record_for_recovery(photo: Photo, body: Edits, services: Services) ->
             await update_upload_record(photo.id, services.all_stores.photos, services.blobs)
     elif not body.model_fields_set.isdisjoint(EDITABLE):
         await record_text_names(photo.id, services.all_stores, services.blobs)
-
-
-def _publish_edit(photo: Photo, services: Services) -> None:
-    """Publish an edit that has started no run."""
-    if services.settings.broker.hiding_events and photo.owed_since:
-        services.publish(photo)
-        return
-    publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
-    services.background.spawn(f"edit {photo.id}", publishing)
 
 
 def _ignored_names(sent: Edits, unwritable: Iterable[str], photo: Photo) -> list[str]:
@@ -298,7 +280,7 @@ API_DOCS[edit_photo] = EndpointDoc(
     "limit refuses a request that only hides the photo. A photo in the trash takes a request with "
     "no other field.\n\n"
     f"{picture_edits.PICTURE_EDITS_MEAN}\n\n"
-    "Status streams send `photo.edited`. With `PHOTO_HIDING_EVENTS`, a change of `private` "
+    "Status streams send `photo.edited`. A change of `private` "
     "publishes `photo.hidden` or `photo.unhidden`. Other edits publish an outcome only if they "
     "start a run. A request is applied completely or not at all, and one that changes nothing "
     "keeps the revision. With `If-Match`, the photo is only changed if it still has that revision.",
