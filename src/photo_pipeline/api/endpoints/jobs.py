@@ -70,7 +70,7 @@ class JobBody(BaseModel, frozen=True, extra="forbid"):
         "`{}` selects all photos. Preview the search before you delete: `q` also matches "
         "prefixes of translated label names. `folder` selects only the folder with exactly this "
         "spelling. If it has no photos, a folder that differs only in case or accents is used "
-        "instead, but `delete` is refused if the accents differ. `restore` and `empty_trash` "
+        "instead, but `delete` and `unhide` are refused. `restore` and `empty_trash` "
         "select only photos in the trash, which have no texts, folder or labels. A negation such "
         'as `"preset": "-lease"`, `"owner!": "sam"` or `"q": "!dog"` is refused: only a `-` in `q` '
         "excludes."

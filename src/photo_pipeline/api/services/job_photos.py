@@ -59,8 +59,9 @@ async def _matching_photos(
         return JobPhotos(*choose_trashed(terms, services, confirmation, restoring=restoring))
     if action in _REACH_THE_TRASH:
         deleting = action is JobAction.DELETE
+        publishing = action is JobAction.UNHIDE
         chosen = await choose_with_trash(
-            terms, services, confirmation, deleting=deleting, since=now
+            terms, services, confirmation, deleting=deleting, publishing=publishing, since=now
         )
         return JobPhotos(*chosen)
     return JobPhotos(*choose_photos(terms, services, confirmation))

@@ -47,3 +47,23 @@ async def test_no_empty_term_selects_a_photo(client: Client, world: World) -> No
             body = {"action": "delete", "photos": {field.alias or name: empty}}
             async with client.post("/jobs", json=body) as response:
                 assert response.status == 400 or (await response.json())["total"] == 0, body
+
+
+@pytest.mark.mongodb
+@pytest.mark.parametrize("action", ["delete", "unhide"])
+async def test_folder_in_another_case_is_not_deleted_or_published(
+    client: Client, world: World, action: str
+) -> None:
+    await world.photos.insert(make_photo(folder="Iceland", private=True))
+    body = {"action": action, "photos": {"folder": "iceland"}, "state": "paused"}
+    async with client.post("/jobs", json=body) as response:
+        assert response.status == 400
+        assert "did you mean 'Iceland'?" in (await response.json())["detail"]
+
+
+@pytest.mark.mongodb
+async def test_folder_in_another_case_is_hidden(client: Client, world: World) -> None:
+    await world.photos.insert(make_photo(folder="Iceland"))
+    body = {"action": "hide", "photos": {"folder": "iceland"}}
+    async with client.post("/jobs", json=body) as response:
+        assert (response.status, (await response.json())["total"]) == (202, 1)
