@@ -105,12 +105,13 @@ class UploadUrlFields(_Attribution, total=False):
 class Edit(TypedDict, total=False):
     """The value of ``edit``. It flips, then rotates clockwise, and then crops the picture.
 
-    ``crop`` is (left, top, width, height), in fractions of the picture.
+    ``crop`` is (left, top, width, height), in fractions of the rotated picture. Without it, the
+    photo keeps the region of its crop. None ends the crop.
     """
 
     flip: bool
     rotate: int
-    crop: tuple[float, float, float, float]
+    crop: tuple[float, float, float, float] | None
 
 
 class Changes(TypedDict, total=False):

@@ -9,7 +9,7 @@ from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.runs import current_preset
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.pictures.edit import UNEDITED, Fraction, PhotoEdit, Point
+from photo_pipeline.domain.pictures.edit import Fraction, PhotoEdit, Point
 from photo_pipeline.domain.presets.combining import preset_for_owner
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.removal.takedowns import decision_time
@@ -17,6 +17,7 @@ from photo_pipeline.domain.runs.editing import (
     held_as_uncovered,
     loses_cover,
     moved_focal_point,
+    requested_edit,
     run_edited,
     with_edit,
 )
@@ -40,8 +41,9 @@ class PictureEdits(BaseModel, frozen=True, extra="forbid"):
 
     edit: PhotoEdit | None = Field(
         None,
-        description="Replaces the whole earlier edit, because each edit starts from the "
-        "original. Null returns to the original. Covered regions stay covered.",
+        description="Replaces the earlier edit, because each edit starts from the original. "
+        "Without the key `crop`, the photo keeps the region of its crop. Null returns to the "
+        "original. Covered regions stay covered.",
     )
     focal_point: tuple[Fraction, Fraction] | None = Field(
         None,
@@ -64,11 +66,7 @@ async def picture_change(wanted: PictureEdits, photo: Photo, services: Services)
     Raises NotFinishedError or DetectionUnavailableError.
     """
     sent_fields = wanted.model_fields_set
-    edit = photo.edit
-    if "edit" in sent_fields:
-        # Keep the cover, because programs replace the whole edit when they rotate a photo.
-        cover = (photo.edit or UNEDITED).cover
-        edit = (wanted.edit or UNEDITED).model_copy(update={"cover": cover}).or_none()
+    edit = requested_edit(photo, wanted.edit) if "edit" in sent_fields else photo.edit
     point = wanted.focal_point if "focal_point" in sent_fields else moved_focal_point(photo, edit)
     if (edit, point) == (photo.edit, photo.focal_point):
         return None

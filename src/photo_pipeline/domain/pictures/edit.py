@@ -56,9 +56,15 @@ def inside_picture(box: _Box) -> _Box:
 def parse_point(text: str) -> Point | None:
     """Parse ``x,y``, two fractions. Return None if *text* is no point in the picture."""
     try:
-        x, y = (_clamped(float(each)) for each in split_list(text))
+        x, y = map(float, split_list(text))
     except ValueError:  # also for 0,5,0,4 with decimal commas, which is ambiguous
         return None
+    return point_in_picture((x, y))
+
+
+def point_in_picture(point: Point) -> Point | None:
+    """Return *point*, or None if it is further outside the picture than rounding explains."""
+    x, y = map(_clamped, point)
     return (x, y) if 0 <= x <= 1 and 0 <= y <= 1 else None
 
 
@@ -74,7 +80,8 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
     crop: FractionBox | None = Field(
         None,
         exclude_if=lambda crop: crop is None,
-        description="Left, top, width and height, as fractions of the rotated picture.",
+        description="Left, top, width and height, as fractions of the rotated picture. In a "
+        "request, null ends the crop, and without this key the photo keeps the same region.",
     )
     # The covered regions, in fractions of the original. They are filled before all other steps.
     # Earlier releases refuse this field, so none of their processes can publish what it covers.
@@ -148,6 +155,27 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
 
     def uncovered(self) -> Self:
         return self.model_copy(update={"cover": ()})
+
+    def turned(self, *, flip: bool, rotate: int, original: Size) -> Self:
+        """Return this edit with another flip and rotation, and a crop that keeps the same pixels."""
+        if (flip, rotate) == (self.flip, self.rotate):
+            return self
+        uncropped = self.model_copy(update={"flip": flip, "rotate": rotate, "crop": None})
+        if self.crop is None:
+            return uncropped
+        left, top, width, height = self.crop
+        moved = uncropped._cropped_to(self.unturned_area((left, top, left + width, top + height)))
+        kept_pixels = self.kept_area(original)
+        exact = uncropped._cropped_to(kept_pixels)
+        # An edge in the middle of a pixel may be rounded to the other side after a turn.
+        keeps_same_pixels = moved.crop and moved._pixels(original) == exact._pixels(original)
+        return moved if keeps_same_pixels else exact
+
+    def _cropped_to(self, area: Area) -> Self:
+        """Return this edit, which has no crop, with a crop to *area* of the original."""
+        box = _box_between(self.to_edited(area[:2]), self.to_edited(area[2:]))
+        is_crop = box != _WHOLE and min(box[2:]) > 0
+        return self.model_copy(update={"crop": box if is_crop else None})
 
     def turned_size(self, original: Size) -> Size:
         """Return the size after the rotation, given the *original* size."""

@@ -13,7 +13,13 @@ from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.changes import Change, PurgeCause, new_picture_fields
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.photo import RESIZE, Photo, StageSlot
-from photo_pipeline.domain.pictures.edit import UNEDITED, LastEdit, PhotoEdit, Point
+from photo_pipeline.domain.pictures.edit import (
+    UNEDITED,
+    LastEdit,
+    PhotoEdit,
+    Point,
+    point_in_picture,
+)
 from photo_pipeline.domain.pictures.framing import FRAMING
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.preset import Preset
@@ -28,13 +34,26 @@ _PIXEL_FACTS: Final = ("width", "height", PLACEHOLDER, EDITED, FRAMING)
 _EDITED_FIELDS: Final = {"edit", "last_edit", "width", "height", "focal_point", "found"}
 
 
+def requested_edit(photo: Photo, sent: PhotoEdit | None) -> PhotoEdit | None:
+    """Return the edit of *photo* after a client has *sent* one.
+
+    Programs send a whole edit when they only rotate a photo. That must not publish what was hidden,
+    so the cover stays, and the crop stays unless the client names it.
+    """
+    earlier = photo.edit or UNEDITED
+    if sent is None or "crop" in sent.model_fields_set:
+        edit = (sent or UNEDITED).model_copy(update={"cover": earlier.cover})
+    else:
+        edit = earlier.turned(flip=sent.flip, rotate=sent.rotate, original=photo.original_size)
+    return edit.or_none()
+
+
 def moved_focal_point(photo: Photo, edit: PhotoEdit | None) -> Point | None:
     """Return the photo's focal point in the picture that *edit* makes; None if cropped away."""
     if photo.focal_point is None or edit == photo.edit:
         return photo.focal_point
     in_original = (photo.edit or UNEDITED).to_original(photo.focal_point)
-    point = (edit or UNEDITED).to_edited(in_original)
-    return point if all(0 <= fraction <= 1 for fraction in point) else None
+    return point_in_picture((edit or UNEDITED).to_edited(in_original))
 
 
 def with_edit(

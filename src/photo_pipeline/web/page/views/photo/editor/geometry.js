@@ -22,7 +22,9 @@ export function draftOf({ edit, focal_point }) {
 /** The body of the PATCH request. The API treats an edit that changes nothing as none. */
 export function requestOf({ flip, rotate, crop, point }) {
   const inCrop = point?.map((share, axis) => rounded(clamp((share - crop[axis]) / crop[axis + 2], 0, 1)));
-  return { edit: { flip, rotate, crop: crop.map(rounded) }, focal_point: inCrop ?? null };
+  const box = crop.map(rounded);
+  const isWhole = box.every((share, index) => share === WHOLE[index]);
+  return { edit: { flip, rotate, crop: isWhole ? null : box }, focal_point: inCrop ?? null };
 }
 
 /** Width and height in pixels of the *original* after the draft's rotation. */
