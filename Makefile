@@ -4,7 +4,6 @@ PYTHON ?= python3
 VENV   ?= .venv
 BIN    := $(VENV)/bin
 DATA   ?= data
-DATA_SETTINGS := $(DATA)/trash-seconds $(DATA)/owner-max-queued $(DATA)/signing-secret
 SAMPLES := $(filter-out %.json %.md,$(wildcard samples/*))
 LOCKS  := deploy/requirements
 TEST_PROCESSES ?= 3
@@ -22,7 +21,7 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
 
-demo: $(VENV)/.embedded $(DATA_SETTINGS) ## Install everything, start the pipeline and process the samples
+demo: $(VENV)/.embedded ## Install everything, start the pipeline and process the samples
 	@$(RUN_DEMO) || { $(LACKS_RABBITMQ) && sh .ci/install-packages rabbitmq-server && $(RUN_DEMO); }
 	@echo "next, see these photos in the web UI and try the API: make run"
 
@@ -32,7 +31,9 @@ LACKS_RABBITMQ = ! $(BIN)/python .ci/install-rabbitmq $(DATA) 2>/dev/null
 
 SERVE = $(BIN)/python .ci/with-defaults PHOTO_UNDERSTANDING=search PHOTO_LOG_LEVEL=warning -- $(BIN)/photo-pipeline
 
-run: installed $(DATA_SETTINGS) ## Serve on http://localhost:8000, at first with the samples
+# Once the quickstart has added a site, its photos must never be served without its keys.
+run: export PHOTO_SETTINGS_FILE := $(or $(PHOTO_SETTINGS_FILE),$(wildcard $(DATA)/site/settings.env))
+run: installed ## Serve on http://localhost:8000, at first with the samples
 	@if [ -d $(DATA)/photos/originals ] || [ -n "$$PHOTO_SETTINGS_FILE" ]; then \
 		echo "starting RabbitMQ, MongoDB and the pipeline with the photos in $(DATA)"; \
 		$(SERVE) --role all --embedded --data $(DATA); \
@@ -264,19 +265,6 @@ $(VENV)/audit/.installed: $(VENV)/.python $(LOCKS)/audit.lock
 	$(BIN)/python -m venv $(@D)
 	$(@D)/bin/python -m pip install --quiet --require-hashes -r $(LOCKS)/audit.lock
 	@touch $@
-
-# A new data folder gets a trash of seven days. In an existing one, deletion keeps its meaning.
-$(DATA)/trash-seconds:
-	@mkdir -p -m 700 $(DATA)
-	@if [ -d $(DATA)/mongod ] || [ -d $(DATA)/photos ]; then echo 0; else echo 604800; fi >$@
-
-# In a new data folder, owners take turns. An existing one keeps the order of arrival.
-$(DATA)/owner-max-queued: | $(DATA)/trash-seconds
-	@if [ -d $(DATA)/mongod ] || [ -d $(DATA)/photos ]; then echo 0; else echo 10; fi >$@
-
-# Without a key, the web UI can show the pictures of private photos only at signed URLs.
-$(DATA)/signing-secret: | $(DATA)/trash-seconds
-	@umask 077; od -An -N32 -tx1 /dev/urandom | tr -d ' \n' >$@
 
 servers: $(VENV)/.embedded ## Install RabbitMQ if it is missing
 	@$(call install_rabbitmq)

@@ -45,7 +45,6 @@ patches:
     target: {kind: Deployment, name: api|commands}
   - path: patches/notify.yaml
     target: {kind: Deployment, name: notify|commands}
-  - path: patches/reconcile.yaml
   - path: patches/archive.yaml
     target: {kind: Deployment, name: archive|commands}
   - path: patches/commands.yaml

@@ -9,12 +9,6 @@ spec:
       terminationGracePeriodSeconds: 50
       containers:
         - name: photo-pipeline
-          # The last entry takes precedence, so your own settings override photo-trash and photo-turns.
-          envFrom:
-            # Only a cluster without the component site has these two: docs/operations/kubernetes.md#a-cluster-without-a-folder.
-            - configMapRef: {name: photo-trash, optional: true}
-            - configMapRef: {name: photo-turns, optional: true}
-            - configMapRef: {name: photo-pipeline}
           ports:
             - {name: http, containerPort: 8000}
           lifecycle:

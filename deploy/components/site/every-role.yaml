@@ -7,9 +7,6 @@ spec:
     spec:
       containers:
         - name: photo-pipeline
-          # This list lacks photo-trash and photo-turns, which would override the folder.
-          envFrom:
-            - configMapRef: {name: photo-pipeline}
           volumeMounts:
             # The whole folder: Kubernetes never updates a file that is mounted with subPath.
             - {name: site, mountPath: /run/site, readOnly: true}

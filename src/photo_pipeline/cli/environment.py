@@ -5,7 +5,6 @@ Nothing is imported before it is needed, so that --help stays quick.
 
 import os
 from collections.abc import Collection, Coroutine, Mapping
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypedDict, TypeVar
 
 if TYPE_CHECKING:
@@ -71,16 +70,15 @@ def service(url: str | None) -> ServiceOptions:
     }
 
 
-def set_up(*, quiet: bool = False, plain: bool = False, data: Path | None = None) -> "Settings":
-    """Read all settings, with those of the data folder *data*, and prepare this process.
+def set_up(*, quiet: bool = False, plain: bool = False) -> "Settings":
+    """Read all settings, and prepare this process.
 
     By default, a *quiet* process logs only warnings, and a *plain* one logs sentences.
     """
     from photo_pipeline.settings import read_settings
-    from photo_pipeline.settings.data_folder import read_settings_with_folder
     from photo_pipeline.tools.process_setup import prepare_process
 
-    settings = read_settings_with_folder(data) if data else read_settings()
+    settings = read_settings()
     prepare_process(settings, quiet=quiet, plain=plain)
     return settings
 

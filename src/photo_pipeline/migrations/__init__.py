@@ -3,5 +3,6 @@
 module           releases      what it does
 read_metadata    up to 0.5.0   reads the exposure from stored originals; up to 0.2.0 also the texts
 search_keys      up to 0.2.0   adds missing search keys, and corrects outdated keys
+signing_secret   up to 0.11.0  copies the signing secret of a data folder into the database
 tombstones       up to 0.2.0   removes the texts and vectors that these releases' deletions leave
 """

@@ -11,10 +11,8 @@ from importlib.resources import files
 from pathlib import Path
 from typing import Any, Final
 
-from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.keys import FileContent
 from photo_pipeline.domain.presets.plans import Plans
-from photo_pipeline.domain.presets.preset import Serve
 from photo_pipeline.domain.presets.shared import make_site_presets
 from photo_pipeline.domain.presets.stored import StoredStages, reads_text
 from photo_pipeline.domain.presets.warnings import PresetWarning
@@ -59,7 +57,7 @@ class PresetsFile:
 
 def read_plans(settings: Settings) -> Plans:
     """Return all presets, validated by the stages; raise SettingsError if one is invalid."""
-    return make_plans(read_presets_file(settings.process.presets_file), settings)
+    return make_plans(read_presets_file(settings.process.presets_file))
 
 
 def any_preset_reads_text(settings: Settings) -> bool:
@@ -102,7 +100,7 @@ def read_presets_file(path: Path | None) -> PresetsFile:
     )
 
 
-def make_plans(file: PresetsFile, settings: Settings) -> Plans:
+def make_plans(file: PresetsFile) -> Plans:
     """Return the shipped presets and those of *file*; raise SettingsError if one is invalid."""
     stages = load_all()
     errors = list(file.errors)
@@ -111,27 +109,10 @@ def make_plans(file: PresetsFile, settings: Settings) -> Plans:
         presets = make_site_presets(built_in, file.tables, stages)
         plans = Plans(presets, stages)
         if not errors:
-            _check_secrets(plans, settings)
             return plans
     except (ValueError, InvalidPresetError) as error:
         errors.append(str(error))
     raise SettingsError(f"PHOTO_PRESETS_FILE: {'; '.join(errors)}")
-
-
-def _check_secrets(plans: Plans, settings: Settings) -> None:
-    blurred_suffix = blurred_name("")  # "-blurred"
-    signed_presets = []
-    for preset in plans.presets:
-        # Reserved (non-public) pictures need signed URLs. Blurred copies are exempt: clients can
-        # fetch them with an API key, and release 0.2.0 accepted such presets without a secret.
-        reserved_pictures = [name for name in preset.reserved if not name.endswith(blurred_suffix)]
-        if preset.serve is Serve.SIGNED or reserved_pictures:
-            signed_presets.append(preset.name)
-    if signed_presets and not settings.access.signing_secrets:
-        raise SettingsError(
-            "PHOTO_SIGNING_SECRETS is missing; it signs the URLs of pictures with the "
-            f"preset {signed_presets[0]!r}"
-        )
 
 
 def _parse(text: str, path: Path) -> dict[str, Any]:

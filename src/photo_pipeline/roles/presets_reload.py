@@ -37,7 +37,7 @@ async def following_presets_file(
     """
     path = settings.process.presets_file
     file = read_presets_file(path)
-    plans = make_plans(file, settings)
+    plans = make_plans(file)
     if _is_trial(settings):  # the default gate would hold every photo, also the user's first one
         plans.omit_default_gate_while(lambda: unsafe_model_problem() is not None)
     _log_warnings(plans)
@@ -109,4 +109,4 @@ class _Reloader:
     def _load(self, file: PresetsFile) -> Plans:
         if file.is_blank:  # as after a failed write
             raise SettingsError("PHOTO_PRESETS_FILE is empty; to remove all presets, add a comment")
-        return make_plans(file, self.settings)
+        return make_plans(file)

@@ -17,6 +17,7 @@ from photo_pipeline.errors import reading_setting
 from photo_pipeline.http.addresses import leads_to_other_machine
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.roles.storages import open_storage
+from photo_pipeline.roles.url_signer import open_url_signer
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.running.health.server import serving_probes
 from photo_pipeline.running.lifecycle import run_in_background
@@ -140,7 +141,6 @@ async def open_resources(
     delays_s = (settings.broker.retry_delays_s, *map(settings.retry_delays_s, subscribers))
     topology = build_topology(names, retry_delays_s=chain(*delays_s), subscribers=subscribers)
     declarations = Declarations()
-    public_url = replace(settings.http.public_url, signer=settings.access.signer)
     health = Health()
     metrics = Metrics()
     async with AsyncExitStack() as stack:
@@ -155,6 +155,9 @@ async def open_resources(
         # The probe reads MongoDB's clock, so that a process is not ready before it has that time.
         ping = partial(synchronize_clock, database, within_s=READINESS_S)
         stack.enter_context(health.watching("mongodb", ping))
+        url_signer = open_url_signer(settings.access, database, is_api="api" in roles)
+        signer = await stack.enter_async_context(url_signer)
+        public_url = replace(settings.http.public_url, signer=signer)
         storage = open_storage(settings.store.storage_url, PHOTOS, database)
         blobs = await stack.enter_async_context(storage)
         stack.enter_context(health.watching("storage", blobs.check))

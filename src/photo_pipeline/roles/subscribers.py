@@ -64,6 +64,7 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
         open_storage=open_extra_storage,
         purges=resources.stores.purges,
         health=resources.health,
+        signer=resources.public_url.signer,
     )
     missing_setting = subscriber.missing_setting(settings)
     heartbeats = MongoSubscriberUses(resources.database)

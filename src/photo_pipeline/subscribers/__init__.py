@@ -22,6 +22,7 @@ from photo_pipeline.storage.delivery_log import DeliveryLog
 from photo_pipeline.storage.identity.purpose import Purpose
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
 from photo_pipeline.storage.photos import Photos
+from photo_pipeline.urls.signed_urls import Signer
 
 Handle = Callable[[OutcomeEvent], Awaitable[None]]
 """Handle one event.
@@ -53,6 +54,7 @@ class Tools:
     open_storage: OpenStorage = _open_unconfirmed
     purges: MongoPurges | None = None
     health: Health = field(default_factory=Health)
+    signer: Signer = field(default_factory=Signer)  # signs the URLs of pictures
 
 
 OpenSubscriber = Callable[[Tools], AbstractAsyncContextManager[Handle | Mapping[str, Handle]]]

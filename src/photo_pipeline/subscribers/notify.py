@@ -187,7 +187,7 @@ async def _open_webhooks(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
                 send=send,
                 deliveries=tools.deliveries,
                 receiver=Receiver(place(url)),
-                sign_again=tools.settings.access.signer.sign_again,
+                sign_again=tools.signer.sign_again,
             )
             for url in urls
         }

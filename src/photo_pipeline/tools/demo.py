@@ -1,6 +1,7 @@
 """Run the whole pipeline in one process, with embedded servers."""
 
 import asyncio
+import os
 import shlex
 import sys
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
@@ -16,6 +17,7 @@ from photo_pipeline.detectors.inference.nsfw_files import NSFW_WEIGHTS, open_nsf
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import TEXT_MODELS, problems, text_model_problem
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.migrations.signing_secret import import_signing_secret
 from photo_pipeline.model_download.download import (
     DownloadError,
     detector_models,
@@ -31,7 +33,6 @@ from photo_pipeline.running.lifecycle import (
     stop_on_signals,
 )
 from photo_pipeline.settings import Settings
-from photo_pipeline.settings.data_folder import folder_variables
 from photo_pipeline.tools.embedded.process import Server
 from photo_pipeline.tools.embedded.servers import embedded_servers, find_binaries
 from photo_pipeline.tools.submit.command import submit
@@ -41,7 +42,7 @@ log = structlog.get_logger()
 
 SAMPLES: Final = Path(__file__).parents[1] / "samples"
 ENV_FILE: Final = "servers.env"
-"""A file with the servers' URLs and the folder's settings, for other processes."""
+"""A file with the servers' URLs and the settings that must be the same, for other processes."""
 
 
 async def run_embedded(roles: Sequence[str], settings: Settings, data: Path) -> None:
@@ -160,6 +161,7 @@ async def _with_embedded_servers(
         run_in_background(_raise_on_exit(servers.rabbitmq, stop)),
         run_in_background(_raise_on_exit(servers.mongod, stop)),
     ):
+        await import_signing_secret(data, servers.mongo_url)
         photos = (data.resolve() / "photos").as_uri()  # noqa: ASYNC240  # once, at the start
         urls = {"mongo_url": servers.mongo_url, "storage_url": photos}
         try:
@@ -187,6 +189,7 @@ def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:
     """Write the settings with which other processes join this service, and print the path."""
     # Not the path of a custom model, which may be relative and needs further settings.
     uses_open_nsfw = settings.work.unsafe_model == "open-nsfw"
+    secrets = ",".join(each.get_secret_value() for each in settings.access.signing_secrets)
     values = {
         "PHOTO_AMQP_URL": settings.broker.amqp_url,
         "PHOTO_MONGO_URL": settings.store.mongo_url,
@@ -195,7 +198,8 @@ def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:
         "PHOTO_URL": url,
         "PHOTO_UNDERSTANDING": settings.work.understanding,  # `make run` chooses it
         "PHOTO_UNSAFE_MODEL": settings.work.unsafe_model if uses_open_nsfw else None,
-        **folder_variables(settings),  # without them, a second API would delete for good
+        # A process may not have this variable together with its ``_FILE`` form.
+        "PHOTO_SIGNING_SECRETS": None if os.environ.get("PHOTO_SIGNING_SECRETS_FILE") else secrets,
     }
     file = data / ENV_FILE
     file.unlink(missing_ok=True)

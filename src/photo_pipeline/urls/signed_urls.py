@@ -6,7 +6,7 @@ sign URLs too.
 """
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from hashlib import sha256
 from hmac import compare_digest
@@ -27,9 +27,12 @@ _SIGNED_URL: Final = re.compile(
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Signer:
-    """Signs with the first of the *secrets*, and accepts the signatures of all."""
+    """Signs with the first of the *secrets*, and accepts the signatures of all.
 
-    secrets: tuple[bytes, ...] = field(default=(), repr=False)
+    Every role has secrets. Tools that only read status documents have none, and get unsigned URLs.
+    """
+
+    secrets: Iterable[bytes] = field(default=(), repr=False)
     lifetime_s: int = 86_400
     signs_private: bool = False  # whether documents have signed URLs for a private photo
 
@@ -45,10 +48,11 @@ class Signer:
 
     def sign(self, path: str, query: str) -> str:
         """Return the URL of *path* with *query*, signed if there is a secret."""
-        if not self.secrets:
+        secret = next(iter(self.secrets), None)
+        if secret is None:
             return f"{path}?{query}"
         expiry = str(self.expiry())
-        digest = signature(self.secrets[0], path, expiry)
+        digest = signature(secret, path, expiry)
         return f"{path}?{query}&{EXPIRY}={expiry}&{SIGNATURE}={digest}"
 
     def seconds_left(self, path: str, query: Mapping[str, str]) -> int:
@@ -68,9 +72,7 @@ class Signer:
         return int(left_s)
 
     def sign_again(self, text: str) -> str:
-        """Replace the signatures of all URLs in *text*, if there is a secret."""
-        if not self.secrets:
-            return text
+        """Replace the signatures of all URLs in *text*."""
         return _SIGNED_URL.sub(lambda found: self.sign(found["path"], found["query"]), text)
 
 

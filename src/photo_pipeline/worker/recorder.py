@@ -7,8 +7,6 @@ the candidate's part of the status document.
 
 from dataclasses import dataclass
 
-import structlog
-
 from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.messages import outcome_of_run, status_events
@@ -16,8 +14,6 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.runs.replacing import for_candidate, with_candidate
 from photo_pipeline.storage.photos import Applied, Photos
 from photo_pipeline.worker.attempt import Attempt
-
-log = structlog.get_logger()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -59,9 +55,6 @@ class Recorder:
         """
         event = outcome_of_run(photo, attempt.message.run, self.publisher.public_url)
         if event is not None:
-            secrets = self.publisher.public_url.signer.secrets
-            if photo.preset.signs and not secrets:
-                log.warning("outcome.not_signed", photo_id=photo.id, unset="PHOTO_SIGNING_SECRETS")
             await self.publisher.outcome(event, trace=attempt.trace)
 
 

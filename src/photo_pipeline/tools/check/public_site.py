@@ -7,7 +7,7 @@ from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.names import DEFAULT_PRESET
 from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
 from photo_pipeline.roles.presets_file import read_plans
-from photo_pipeline.settings import Settings, StoreSettings
+from photo_pipeline.settings import Settings
 from photo_pipeline.tools.check.finding import Finding, ok, warning
 
 
@@ -33,14 +33,3 @@ async def check_caching(settings: Settings) -> Finding:
     if not settings.notify.purge_urls or "gated_max_age_s" in settings.http.model_fields_set:
         return ok(f"{text}; see PHOTO_GATED_MAX_AGE_S")
     return warning(text, "set PHOTO_GATED_MAX_AGE_S to a time such as 1d, or to 0 if you mean it")
-
-
-async def check_trash(store: StoreSettings) -> Finding:
-    if store.trash_s:
-        return ok("deleted photos can be restored")
-    if "trash_s" in store.model_fields_set:
-        return ok("turned off, so deletions are final")
-    return warning(
-        "there is none, so deletions are final",
-        "set PHOTO_TRASH_S to a time such as 7d, or to 0 if you want no trash",
-    )

@@ -101,7 +101,6 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
         if any_preset(settings, lambda _: True):  # otherwise both would repeat the file's error
             yield "watermark", partial(public_site.check_watermark, settings)
             yield "caching", partial(public_site.check_caching, settings)
-        yield "trash", partial(public_site.check_trash, settings.store)
         yield "backup", partial(check_backup, settings)
 
 

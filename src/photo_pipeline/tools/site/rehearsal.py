@@ -2,7 +2,6 @@
 
 import asyncio
 import os
-import secrets
 from pathlib import Path
 from typing import Final
 
@@ -11,7 +10,6 @@ from photo_pipeline.errors import reading_setting
 from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.text.plurals import counted
 from photo_pipeline.tools.backup.site_files import extract_site_files
-from photo_pipeline.tools.init import SECRET_BYTES
 from photo_pipeline.tools.site.clone import note
 from photo_pipeline.tools.site.env_file import EnvFile
 from photo_pipeline.tools.site_folder import SETTINGS_FILE
@@ -35,5 +33,4 @@ def rehearsal_settings(backup: EnvFile, folder: Path) -> Settings:
     variables = dict(os.environ)
     variables |= {name: site.get(name) for name in _FROM_SITE}
     variables["PHOTO_PRESETS_FILE"] = str(folder / "presets.toml")
-    variables["PHOTO_SIGNING_SECRETS"] = secrets.token_hex(SECRET_BYTES)  # signed presets need one
     return read_settings(variables)

@@ -98,7 +98,7 @@ class Summaries:
         make_item = partial(list_item, public_url=public_url, for_visitors=for_visitors)
         signer = public_url.signer
         # Plain values, because hashing a dataclass for each photo would slow lists down.
-        urls = public_url.text, signer.secrets, signer.signs_private, signer.expiry()
+        urls = public_url.text, tuple(signer.secrets), signer.signs_private, signer.expiry()
         variant = urls, for_visitors
         summaries = [await self._listed(each.raw, variant, make_item) for each in documents]
         return [each for each in summaries if each]
