@@ -50,3 +50,11 @@ export async function restorePhoto(id) {
   merge(document);
   return document;
 }
+
+/** Erase a listed photo; return whether it was erased. A photo that has left the user's trash meanwhile stays. */
+export async function eraseFromTrash({ id, finished_at: deletedAt }) {
+  const { items } = await readTrash({ id });
+  if (!items.some((photo) => photo.finished_at === deletedAt)) return false;
+  await fetchJson(`/photos/${id}?erase=true`, { method: "DELETE" });
+  return true;
+}

@@ -1,9 +1,7 @@
 // Who may see a photo: why it is not public, and what a change of its preset does about that.
 
-import { apiUrl } from "./api.js";
 import { held, inProgress } from "./photos.js";
 import { presets } from "./presets.js";
-import { tokenOwner, userName } from "./session.js";
 
 export const isSigned = (url) => url.includes("sig=");
 
@@ -18,14 +16,6 @@ export function whyNotPublic(photo) {
   if (!photo.renditions.length) return inProgress(photo) ? "waiting" : "empty";
   return photo.renditions.every((one) => one.reserved) ? "reserved" : "signed";
 }
-
-/** Whether the API refuses this browser the renditions of a photo: it has neither a key nor a signed URL. */
-export const isLockedOut = (photo) =>
-  Boolean(photo.private) && !userName() && !tokenOwner() && photo.renditions.some(({ url }) => !isSigned(url));
-
-/** The URL from which this browser loads a *rendition*. Without access control, the original needs no signature. */
-export const pictureUrl = (photo, rendition) =>
-  apiUrl(isLockedOut(photo) ? `/photos/${photo.id}/original` : rendition.url);
 
 const presetNamed = (name) => presets().find((preset) => preset.name === name);
 

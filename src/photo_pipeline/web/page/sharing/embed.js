@@ -4,8 +4,9 @@ import { h, useState } from "../parts/preact.js";
 import { remember, remembered } from "../parts/storage.js";
 import { t } from "../parts/text.js";
 import { button, copy, openDialog } from "../parts/ui.js";
+import { apiUrl } from "../service/api.js";
 import { aspectRatios } from "../service/presets.js";
-import { isSigned, pictureUrl } from "../service/visibility.js";
+import { isSigned } from "../service/visibility.js";
 import { imageTag, onDemandSizes, renditionSizes } from "./forms.js";
 import { linkWarnings, pictureOf, usualPicture } from "./pictures.js";
 
@@ -40,7 +41,7 @@ function EmbedForm({ photo, close }) {
   const ratio = ratios.includes(choice.ratio) ? choice.ratio : "";
   const sizes = sizesOf(photo, ratio);
   const picture = atLeast(sizes, choice.width);
-  const previewUrl = pictureUrl(photo, atLeast(sizes, PREVIEW_WIDTH));
+  const previewUrl = apiUrl(atLeast(sizes, PREVIEW_WIDTH).url);
   const code = imageTag(photo, picture, sizes);
   const warnings = [
     !photo.alt_text && t("sharing.embed.noAltText"),

@@ -3,8 +3,8 @@
 import { h, render } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { toast } from "../../parts/ui.js";
+import { apiUrl } from "../../service/api.js";
 import { held, rendition } from "../../service/photos.js";
-import { pictureUrl } from "../../service/visibility.js";
 import { described } from "./tile.js";
 
 const MAX_PHOTOS = 1000;
@@ -13,7 +13,7 @@ const TIMEOUT_MS = 10_000;
 
 function figure(photo) {
   const found = !held(photo) && photo.renditions.length > 0 && rendition(photo, WIDTH);
-  const image = found && h("img", { src: pictureUrl(photo, found), alt: described(photo) });
+  const image = found && h("img", { src: apiUrl(found.url), alt: described(photo) });
   return h("figure", {}, h("div", {}, image), h("figcaption", {}, photo.filename));
 }
 

@@ -3,9 +3,9 @@
 import { h } from "../../parts/preact.js";
 import { keyName, t } from "../../parts/text.js";
 import { count, keyHint, shortDay } from "../../parts/ui.js";
+import { apiUrl } from "../../service/api.js";
 import { ownerText } from "../../service/owners.js";
 import { held, rendition } from "../../service/photos.js";
-import { pictureUrl } from "../../service/visibility.js";
 import { lastSearches } from "./last-searches.js";
 import { isNamed } from "./searching.js";
 import { chipsOf, commonFilters, daysAsFilters, dayText, monthText, readFilters, swatch } from "./terms.js";
@@ -122,7 +122,7 @@ function photoRow(photo, typed, first) {
   const source =
     photo.renditions.length > 0 && !held(photo) && rendition(photo, PICTURE * Math.min(2, devicePixelRatio));
   const content = [
-    h("span", { class: "picture" }, source && h("img", { src: pictureUrl(photo, source), alt: "" })),
+    h("span", { class: "picture" }, source && h("img", { src: apiUrl(source.url), alt: "" })),
     h("span", { class: "name" }, highlighted(photo.filename, typed)),
     h("small", {}, shortDay(photo.created_at)),
     keyHint(keyName("Enter")),

@@ -8,7 +8,7 @@ import { count, icon } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
 import { detectedNames, held, inProgress, isRejected, rendition } from "../../service/photos.js";
 import { cannotRead, mayEdit } from "../../service/session.js";
-import { isPublicOnceReady, pictureUrl, whyNotPublic } from "../../service/visibility.js";
+import { isPublicOnceReady, whyNotPublic } from "../../service/visibility.js";
 
 /** @param {Photo} photo */
 const isMoving = (photo) => photo.sending !== undefined || inProgress(photo);
@@ -108,7 +108,7 @@ function Arrival({ photo }) {
 /** @param {{photo: Photo, width: number}} props */
 function Thumbnail({ photo, width }) {
   const found = photo.renditions.length > 0 && !held(photo) && rendition(photo, width * Math.min(2, devicePixelRatio));
-  const src = found ? pictureUrl(photo, found) : photo.preview;
+  const src = found ? apiUrl(found.url) : photo.preview;
   const { isBroken, props } = useImage(src, photo);
   // Formats that this browser cannot show, such as HEIC, leave the name visible.
   if (!src || isBroken) return null;

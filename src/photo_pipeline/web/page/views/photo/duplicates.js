@@ -3,10 +3,10 @@
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { icon } from "../../parts/ui.js";
+import { apiUrl } from "../../service/api.js";
 import { readChosen } from "../../service/chosen.js";
 import { held, isRejected, rendition } from "../../service/photos.js";
 import { may } from "../../service/session.js";
-import { pictureUrl } from "../../service/visibility.js";
 import { copiesText, readCopies } from "../review/copies.js";
 
 const ALIKE = 4;
@@ -27,7 +27,7 @@ export async function alike(photo) {
 /** @param {Photo} photo */
 function describe(photo, likeness) {
   const { id, filename, alt_text: alt } = photo;
-  if (!held(photo)) return { id, filename, alt, text: likeness, url: pictureUrl(photo, rendition(photo, 160)) };
+  if (!held(photo)) return { id, filename, alt, text: likeness, url: apiUrl(rendition(photo, 160).url) };
   const state = t(isRejected(photo) ? "photo.held.rejected.title" : "photo.held.review.title");
   return { id, filename, alt, text: `${likeness} · ${state}`, url: null };
 }

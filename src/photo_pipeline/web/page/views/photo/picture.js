@@ -7,7 +7,6 @@ import { classes, icon, listed, outline } from "../../parts/ui.js";
 import { useSharpest, zoomButton, zoomFrame } from "../../parts/zoom.js";
 import { apiUrl } from "../../service/api.js";
 import { detectedNames, held, isRejected, photos, rendition } from "../../service/photos.js";
-import { isLockedOut, pictureUrl } from "../../service/visibility.js";
 import { reviewedUrl } from "../review/viewer.js";
 import { hasProportionsOf, sharperUrls } from "./sharper.js";
 import { NEWER, OLDER } from "./state.js";
@@ -47,7 +46,7 @@ function sourceOf(state) {
   }
   if (held(photo)) return {};
   const shown = state.shownOf(photo);
-  if (shown) return { url: pictureUrl(photo, shown), shown: isLockedOut(photo) ? undefined : shown };
+  if (shown) return { url: apiUrl(shown.url), shown };
   // A failed photo shows its original, as far as the browser can decode it.
   const original = photo.status === "failed" && photo.links?.original;
   return { url: original ? apiUrl(original) : photos.get(photo.id)?.preview };

@@ -3,7 +3,7 @@
 import { failure } from "../../parts/messages.js";
 import { h } from "../../parts/preact.js";
 import { ProgressToast } from "../../parts/progress-toast.js";
-import { reason, t } from "../../parts/text.js";
+import { t, uploadReason } from "../../parts/text.js";
 import { button, icon, openDialog, toast } from "../../parts/ui.js";
 import { ApiError, apiUrl, reportKeyNeeded } from "../../service/api.js";
 import { inProgress, isRejected, refreshQuietly } from "../../service/photos.js";
@@ -61,7 +61,7 @@ async function replace(photo, file, form) {
     toast(t("photo.replace.sent", { file: file.name })); // the notice in the photo view reports the rest
     refreshQuietly(photo);
   } catch (error) {
-    toast(t("photo.replace.refused", { name: photo.filename, reason: error.message }));
+    toast(t("photo.replace.refused", { name: photo.filename, reason: uploadReason(error.code, error.detail) }));
   } finally {
     progress.remove();
   }
@@ -102,7 +102,7 @@ export function replacement(photo) {
     );
   }
   if (status !== "failed") return null;
-  const why = error.code === "quota_exceeded" ? reason(error.code) : failure(error.code).title;
+  const why = error.code === "quota_exceeded" ? uploadReason(error.code) : failure(error.code).title;
   return h(
     "section",
     { class: "notice alarm" },

@@ -5,7 +5,6 @@ import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, icon } from "../../parts/ui.js";
 import { held, rendition } from "../../service/photos.js";
-import { isLockedOut } from "../../service/visibility.js";
 import { detectedChips } from "./detection.js";
 
 const ICONS = { done: "check", failed: "alert" };
@@ -74,7 +73,7 @@ function row(state, { name, status }) {
     icon(missing.length ? "alert" : (ICONS[status] ?? "wait")),
     h("b", {}, stageName(name)),
     h("span", {}, result || t(waitsForTurn ? "photo.results.waitsForTurn" : `photo.results.states.${status}`)),
-    name !== "resize" && made.length > 0 && !held(photo) && !isLockedOut(photo) && showButton(state, name, made),
+    name !== "resize" && made.length > 0 && !held(photo) && showButton(state, name, made),
   );
 }
 

@@ -2,14 +2,13 @@
 
 import { apiUrl } from "../../service/api.js";
 import { hasShapeOf, isUncropped, rendition } from "../../service/photos.js";
-import { pictureUrl } from "../../service/visibility.js";
 
 const BROWSER_TYPES = ["image/jpeg", "image/png", "image/webp"];
 
 /** The URLs that can replace the *shown* rendition at a width of *pixels*, the sharpest first. */
 export function sharperUrls(photo, shown, pixels) {
   const largest = rendition(photo, Infinity);
-  const urls = [pictureUrl(photo, largest)];
+  const urls = [apiUrl(largest.url)];
   const needsOriginal = largest.width < Math.min(pixels, photo.width);
   if (needsOriginal && isOriginalAlike(photo, shown)) urls.unshift(apiUrl(`${photo.links.original}?v=${photo.sha256}`));
   return urls;

@@ -2,9 +2,9 @@
 
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
+import { apiUrl } from "../../service/api.js";
 import { isShowable, similarPhotos } from "../../service/matches.js";
 import { held, rendition } from "../../service/photos.js";
-import { pictureUrl } from "../../service/visibility.js";
 
 const SHOWN = 9;
 const WIDTH = 240; // pixels
@@ -20,7 +20,7 @@ const item = (photo) =>
       "a",
       { href: `#/photos/${photo.id}`, title: photo.filename },
       h("img", {
-        src: pictureUrl(photo, rendition(photo, WIDTH)),
+        src: apiUrl(rendition(photo, WIDTH).url),
         alt: photo.alt_text || photo.filename,
         loading: "lazy",
       }),

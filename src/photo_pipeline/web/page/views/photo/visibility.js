@@ -4,7 +4,7 @@ import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, icon } from "../../parts/ui.js";
 import { maySetPrivate, setPrivate } from "../../parts/visibility.js";
-import { isLockedOut, isPublicOnceReady, whyNotPublic } from "../../service/visibility.js";
+import { isPublicOnceReady, whyNotPublic } from "../../service/visibility.js";
 
 /** The `symbol`, the `title` and the `explanation` of a photo's visibility. */
 function describe(photo) {
@@ -31,6 +31,5 @@ export function visibility(photo) {
     h("h2", {}, icon(symbol), title),
     maySetPrivate() && button(t(photo.private ? "visibility.publish" : "visibility.hide"), { kind: "plain", onClick }),
     explanation && h("p", {}, explanation),
-    isLockedOut(photo) && h("p", { class: "soft" }, t("visibility.lockedOut")),
   );
 }

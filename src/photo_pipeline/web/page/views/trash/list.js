@@ -8,9 +8,9 @@ import { confirmRestore, restoreAll, restoreEach } from "../../parts/restore.js"
 import { parts, t } from "../../parts/text.js";
 import { button, classes, dayAndTime, size, whenVisible } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
-import { may, mayEdit, tokenOwner } from "../../service/session.js";
+import { mayEdit, tokenOwner } from "../../service/session.js";
 import { DeletedTile } from "../gallery/tile.js";
-import { confirmEmptying } from "./emptying.js";
+import { confirmEmptying, mayEmpty } from "./emptying.js";
 import { trashUrl } from "./filters.js";
 
 /** A photo that was restored and deleted again gets a new tile, which is not selected. */
@@ -99,7 +99,7 @@ export function TrashList({ found, terms, read, checked, setChecked }) {
 }
 
 const buttons = (emptyText, empty, restoreText, restore) => [
-  may("operate") && button(emptyText, { kind: "risky", onClick: empty }, "trash"),
+  mayEmpty() && button(emptyText, { kind: "risky", onClick: empty }, "trash"),
   button(restoreText, { kind: "main", onClick: restore }, "undo"),
 ];
 

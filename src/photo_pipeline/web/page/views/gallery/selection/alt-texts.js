@@ -4,10 +4,10 @@ import { useMount } from "../../../parts/hooks.js";
 import { h, useRef, useState } from "../../../parts/preact.js";
 import { t } from "../../../parts/text.js";
 import { button, openDialog, toast } from "../../../parts/ui.js";
+import { apiUrl } from "../../../service/api.js";
 import { readChosen } from "../../../service/chosen.js";
 import { draftOf, keepDraft, saveDraft } from "../../../service/drafts.js";
 import { held, rendition } from "../../../service/photos.js";
-import { pictureUrl } from "../../../service/visibility.js";
 import { described } from "../tile.js";
 
 const MAX_PHOTOS = 500;
@@ -68,7 +68,7 @@ function AltTextRow({ photo }) {
   return h(
     "li",
     {},
-    found ? h("img", { src: pictureUrl(photo, found), alt: "", loading: "lazy" }) : h("i", {}),
+    found ? h("img", { src: apiUrl(found.url), alt: "", loading: "lazy" }) : h("i", {}),
     h(
       "div",
       {},

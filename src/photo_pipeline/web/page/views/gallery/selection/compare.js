@@ -5,8 +5,8 @@ import { createRef, h, useImperativeHandle, useMemo, useState } from "../../../p
 import { t } from "../../../parts/text.js";
 import { button, openDialog } from "../../../parts/ui.js";
 import { Zoom } from "../../../parts/zoom.js";
+import { apiUrl } from "../../../service/api.js";
 import { held, rendition } from "../../../service/photos.js";
-import { pictureUrl } from "../../../service/visibility.js";
 import { described } from "../tile.js";
 
 export const MAX_COMPARED = 4;
@@ -55,7 +55,7 @@ function Comparison({ photos, drop, shortcuts, close }) {
       h(
         "div",
         { ...zoom.listeners, onDblClick },
-        found && h("img", { src: pictureUrl(photo, found), alt: described(photo), draggable: false }),
+        found && h("img", { src: apiUrl(found.url), alt: described(photo), draggable: false }),
       ),
       h(
         "figcaption",

@@ -3,7 +3,6 @@
 import { apiUrl } from "../../../service/api.js";
 import { hasShapeOf } from "../../../service/photos.js";
 import { BUILT_IN_STAGES } from "../../../service/presets.js";
-import { isLockedOut } from "../../../service/visibility.js";
 
 /**
  * The URL of the largest picture that shows the whole edited photo; null if this browser gets none.
@@ -14,7 +13,7 @@ export function wholePictureUrl(photo) {
   const whole = photo.renditions.filter((one) => one.stage in BUILT_IN_STAGES && hasShapeOf(photo, one));
   const clean = whole.filter((one) => one.stage === "resize");
   const [largest] = (clean.length ? clean : whole).sort((a, b) => b.width - a.width);
-  if (largest && !isLockedOut(photo)) return apiUrl(largest.url);
+  if (largest) return apiUrl(largest.url);
   if (photo.edit || !photo.links.original) return null;
   return apiUrl(`${photo.links.original}?v=${photo.sha256}`);
 }

@@ -4,7 +4,6 @@ import { useRedraw } from "../../../parts/hooks.js";
 import { h, useLayoutEffect, useMemo, useRef } from "../../../parts/preact.js";
 import { apiUrl } from "../../../service/api.js";
 import { rendition } from "../../../service/photos.js";
-import { isLockedOut } from "../../../service/visibility.js";
 import { draftOf, turnedSize } from "./geometry.js";
 
 const SIDE = 1280; // pixels
@@ -27,7 +26,7 @@ const turn = ({ flip, rotate }) =>
 function loadLayers(photo, size, loaded) {
   const saved = draftOf(photo);
   const [left, top, width, height] = saved.crop;
-  const shown = !isLockedOut(photo) && rendition(photo, SIDE);
+  const shown = rendition(photo, SIDE);
   const isWhole = shown && Math.abs(shown.width * photo.height - shown.height * photo.width) <= Math.max(...size);
   const layers = [
     { url: (photo.edit?.crop || !isWhole) && photo.links.original, place: new DOMMatrix() },
