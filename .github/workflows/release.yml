@@ -45,9 +45,20 @@ jobs:
       # A release waits only for tests that have passed before. Add ARM once its job has.
       runners: '["ubuntu-24.04"]'
 
+  # By default, the NSFW model decides about every upload. The other tests use a substitute for it.
+  models:
+    needs: wheel
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - run: make models-check
+
   # Each processor builds its own image, because emulation is too slow to convert the models.
   images:
-    needs: [wheel, tests]
+    needs: [wheel, tests, models]
     strategy:
       matrix:
         include:

@@ -147,6 +147,11 @@ def test_release_needs_the_tag_of_the_version(tag: str, output: str, tmp_path: P
     assert (result.returncode, outputs.read_text()) == (0 if output else 1, output)
 
 
+def test_release_runs_the_real_models_before_it_builds_an_image() -> None:
+    assert "make models-check" in [step.get("run") for step in JOBS["release/models"]["steps"]]
+    assert "models" in JOBS["release/images"]["needs"]
+
+
 def test_release_checks_the_models_without_a_network_before_the_push() -> None:
     scripts = [step.get("run", "") for step in JOBS["release/images"]["steps"]]
     (check,) = (script for script in scripts if '"$IMAGE" download-models --ocr' in script)
