@@ -17,6 +17,9 @@ CODES: Final = "codes"
 TEXT: Final = "text"
 PLATES: Final = "plates"
 
+NOT_WANTED: Final = "not wanted"
+"""The reason in the report of a detector that the preset leaves out."""
+
 DOUBTFUL_FACES: Final = "doubtful_faces"
 FINGERPRINTS: Final = "fingerprints"
 MAIN_VIEW: Final = "main"  # the ordinary picture, among the picture fingerprints

@@ -80,6 +80,8 @@ def result_object(result: SubmitResult, base: str) -> dict[str, Any]:
     document = result.document
     stages = document.stages if document else []
     renditions = document.renditions if document else []
+    moderation = document.moderation if document else None
+    verdict_fields = {"verdict", "reason"}
     stage_fields = {"name", "status", "attempts", "wait_ms", "work_ms"}
     rendition_fields = {"name", "width", "height", "format", "bytes"}
     return {
@@ -96,6 +98,7 @@ def result_object(result: SubmitResult, base: str) -> dict[str, Any]:
         ],
         "rendition_bytes": result.rendition_bytes,
         "total_ms": None if result.seconds is None else round(result.seconds * 1000),
+        "moderation": moderation and moderation.model_dump(mode="json", include=verdict_fields),
         "error": result.error.model_dump() if result.error else None,
         "change": result.change and result.change.value,
     }

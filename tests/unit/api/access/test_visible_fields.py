@@ -33,7 +33,7 @@ from support.pipeline import make_photo
 OWNER, UPLOADER = EndUser("ada"), EndUser(None, {"preset": "web"})
 
 HIDDEN = {
-    "StatusDocument": "uploaded_by reports report_count preserve_until",
+    "StatusDocument": "uploaded_by reports report_count preserve_until next_step",
     "StageDocument": "worker",
     "TimelineDocument": "worker by key_id by_owner job reason statement",
     "StatusEvent": "worker by key_id by_owner job reason statement",

@@ -7,6 +7,7 @@ import sys
 from collections.abc import Iterable, Iterator
 from io import StringIO
 from pathlib import Path
+from typing import Any
 from weakref import ref
 
 import pytest
@@ -76,19 +77,51 @@ def test_status_documents_of_many_photos_are_not_kept() -> None:
     assert all(document() is None for document in documents[:-1])
 
 
-@pytest.mark.parametrize("incomplete", [False, True])
-def test_photos_that_moderation_holds_are_named(incomplete: bool) -> None:
-    document = status_document(photo_after(FIRST_ID, "a.jpg", life(RETRIED)))
-    moderation = Moderation(gate=Gate.HOLD, verdict=Verdict.REVIEW, incomplete=incomplete)
-    documents = (document, document.model_copy(update={"moderation": moderation}))
-    results = [
-        SubmitResult(file=Path(name), status=Ending.DONE, photo_id=FIRST_ID, document=document)
-        for name, document in zip(("a.jpg", "b.jpg"), documents, strict=True)
-    ]
+def _notices(*changes: dict[str, Any], detection: Any = None) -> list[str]:
+    """Return the lines between the table and the totals, for photos with these *changes*."""
+    photo = photo_after(FIRST_ID, "a.jpg", life(RETRIED))
+    results = []
+    for number, update in enumerate(changes):
+        document = status_document(photo.model_copy(update=update))
+        document = document.model_copy(update={"detection": detection})
+        file = Path(f"{number}.jpg")
+        results.append(SubmitResult(file=file, status=Ending.DONE, document=document))
     screen = StringIO()
     print_table(Console(file=screen, width=200), _tally(results))
-    assert "held  b.jpg: awaiting review" in screen.getvalue().splitlines()
-    assert ("a check could not run on 1 of them" in screen.getvalue()) is incomplete
+    return screen.getvalue().splitlines()[1 + len(results) : -1]
+
+
+def _verdict(verdict: Verdict, reason: str | None = None, **more: Any) -> dict[str, Any]:
+    return {"moderation": Moderation(gate=Gate.HOLD, verdict=verdict, reason=reason, **more)}
+
+
+def test_held_photos_are_named_with_their_reason_and_the_next_step() -> None:
+    flagged = _verdict(Verdict.REVIEW, "flagged")
+    unscored = _verdict(Verdict.REVIEW, "no model", incomplete=True)
+
+    assert _notices(flagged, _verdict(Verdict.PASSED), unscored, flagged) == [
+        "held  0.jpg, 3.jpg: flagged",
+        "held  2.jpg: no model",
+        "Approve or reject under Review in the web UI, or with `POST /review/{id}`.",
+        "Repair the check that could not run (see `photo-pipeline check`), then reprocess.",
+    ]
+
+
+def test_photo_that_detection_has_not_reached_is_not_called_held() -> None:
+    assert _notices(_verdict(Verdict.PENDING)) == []
+
+
+@pytest.mark.parametrize(
+    ("reason", "lines"),
+    [
+        ("not installed", ["unchecked  0.jpg: the NSFW check did not run: not installed"]),
+        ("not wanted", []),
+    ],
+)
+def test_photo_without_a_gate_and_a_score_is_called_unchecked(reason, lines) -> None:
+    detection = {"detectors": {"unsafe": {"status": "not_run", "reason": reason}}}
+
+    assert _notices({}, detection=detection)[:1] == lines
 
 
 def test_a_very_narrow_terminal_gets_the_counts_alone() -> None:

@@ -31,7 +31,7 @@ _right_aligned = partial(Text, justify="right")
 
 
 def print_table(console: Console, tally: Tally, base: Path | None = None) -> None:
-    """Print the table of results if it fits a screen, then errors, held photos and totals.
+    """Print the table of results if it fits a screen, then errors, notices and totals.
 
     Files are named by their paths relative to *base* if these are shorter.
     """
@@ -41,13 +41,13 @@ def print_table(console: Console, tally: Tally, base: Path | None = None) -> Non
         table = _table(console, tally, names)
         if not console.is_terminal or fits(console, table, wrapped=True):
             tables.append(table)
-    print_parts(console, *tables, *_errors(tally, names), *_held(tally, names), _totals(tally))
+    print_parts(console, *tables, *_errors(tally, names), *_notices(tally, names), _totals(tally))
 
 
 def _names_by_index(tally: Tally, base: Path | None) -> dict[int, str]:
-    """Return the name to print for each file in the table, the errors and the held photos."""
+    """Return the name to print for each file in the table, the errors and the notices."""
     files = {index: result.file for index, result in sorted(tally.rows.items())}
-    for group in (*tally.errors.values(), tally.held):
+    for group in (*tally.errors.values(), *tally.notices.values()):
         files.update(group.first)
     names = labels(list(files.values()), base)
     return dict(zip(files, names, strict=True))
@@ -139,14 +139,14 @@ def _errors(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
         yield Text(f"and {tally.other_errors} other errors: --json lists them all")
 
 
-def _held(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
-    """Yield the lines about the photos whose renditions await a moderator's approval."""
-    if tally.held.count:
-        files = _file_names(tally.held, names, tally.finished)
-        yield Text.assemble(("held", "yellow"), f"  {files}: awaiting review")
-    if tally.unchecked:
-        remedy = "to see why, run photo-pipeline check"
-        yield Text(f"a check could not run on {tally.unchecked} of them; {remedy}")
+def _notices(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
+    """Yield a line for each reason why photos are held or unchecked, and then what to do."""
+    for notice, group in tally.notices.items():
+        files = _file_names(group, names, tally.finished)
+        yield Text.assemble((notice.state, "yellow"), f"  {files}: {printable(notice.reason)}")
+    for next_step in dict.fromkeys(notice.next_step for notice in tally.notices):
+        if next_step:
+            yield Text(printable(next_step))
 
 
 def _file_names(group: ResultGroup, names: Mapping[int, str], total: int) -> str:

@@ -3,15 +3,21 @@
 from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
-from photo_pipeline.domain.moderation import only_lacks_check
+from photo_pipeline.domain.document import StatusDocument
+from photo_pipeline.domain.facts.detect import NOT_WANTED, UNSAFE, DetectFacts
+from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.tools.submit.result import SUCCESSFUL, Ending, PhotoChange, SubmitResult
 
 MAX_ROWS: Final = 24  # a screenful; more photos are only counted, and JSON lists them all
 MAX_ERRORS: Final = 24
 MAX_NAMES: Final = 10  # file names to print for an error that several files share
+
+_UNCHECKED_STEP: Final = (
+    "Nothing holds unchecked photos. For the remedy, run `photo-pipeline check`."
+)
 
 
 @dataclass(slots=True)
@@ -25,6 +31,27 @@ class ResultGroup:
         self.count += 1
         if len(self.first) < MAX_NAMES:
             self.first[index] = file
+
+
+class Notice(NamedTuple):
+    """Why a photo is ``held`` or ``unchecked``, which is its *state*, and what to do about it."""
+
+    state: str
+    reason: str
+    next_step: str | None
+
+
+def _notice_of(document: StatusDocument) -> Notice | None:
+    moderation = document.moderation
+    if moderation is None:
+        report = DetectFacts(document.detection or {}).report(UNSAFE)
+        if report.reason in (None, NOT_WANTED):
+            return None
+        return Notice("unchecked", f"the NSFW check did not run: {report.reason}", _UNCHECKED_STEP)
+    if moderation.released or moderation.verdict is Verdict.PENDING:  # pending after a failure
+        return None
+    # An owner's token gets no reason.
+    return Notice("held", moderation.reason or moderation.verdict.value, document.next_step)
 
 
 @dataclass(slots=True)
@@ -42,8 +69,7 @@ class Tally:
     rows: dict[int, SubmitResult] = field(default_factory=dict)
     errors: dict[tuple[Ending, PhotoError], ResultGroup] = field(default_factory=dict)
     other_errors: int = 0
-    held: ResultGroup = field(default_factory=ResultGroup)  # photos that await a moderator
-    unchecked: int = 0  # those of them that are held only because a check could not run
+    notices: dict[Notice, ResultGroup] = field(default_factory=dict)
 
     def add(self, index: int, result: SubmitResult) -> None:
         self.statuses[result.status] += 1
@@ -65,11 +91,11 @@ class Tally:
                 group.add(index, result.file)
             else:
                 self.other_errors += 1
-        moderation = result.document and result.document.moderation
-        if moderation and not moderation.released:
-            self.held.add(index, result.file)
-            if only_lacks_check(moderation):
-                self.unchecked += 1
+        notice = _notice_of(result.document) if result.document else None
+        if notice:
+            if notice not in self.notices and len(self.notices) >= MAX_ERRORS:
+                notice = notice._replace(reason="other reasons")
+            self.notices.setdefault(notice, ResultGroup()).add(index, result.file)
 
     def summary(self, skipped: int) -> str:
         interrupted = self.statuses[Ending.INTERRUPTED]
