@@ -20,7 +20,6 @@ STAGE = Stage(
     parameters=InspectParameters,
     transform=_inspect,
     reads=lambda _: (ORIGINAL,),
-    confined=True,
 )
 
 

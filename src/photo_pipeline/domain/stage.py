@@ -219,7 +219,7 @@ class Stage(Generic[P]):
     warm: Callable[[], object] = lambda: None
     """Prepare a child process before its first photo, such as by loading a model."""
 
-    confined: bool | None = None
+    confined: bool = True
     """Whether ``transform`` works without files, programs and the network.
 
     If True, its process can only read the files of the program. An attacker who takes it over with
@@ -228,7 +228,7 @@ class Stage(Generic[P]):
 
     If False, it can do whatever the worker's user can, but the service's settings (``PHOTO_…``,
     ``AWS_…``) are not in its environment. In a worker with several stages, it gets child processes
-    of its own, which take memory. None means False, but the worker also logs a warning."""
+    of its own, which take memory."""
 
     for_photo: Callable[[P, Subject], P] = lambda parameters, _: parameters
     """Adapt the preset's parameters to the subject of one photo.

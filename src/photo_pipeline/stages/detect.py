@@ -166,7 +166,6 @@ STAGE: Final = Stage(
     reserves=_reserved_pictures,
     check=check,
     warm=_warm,
-    confined=True,
     complete=_facts_are_current,
     ingredients=_ingredients,
     missing=_missing,

@@ -98,5 +98,4 @@ STAGE: Final = Stage(
     check=check,
     warm=_warm,
     missing=_missing_models,
-    confined=True,
 )

@@ -373,5 +373,4 @@ STAGE: Final = Stage(
     needs_attribution=_needs_attribution,
     for_photo=_for_photo,
     ingredients=_ingredients,
-    confined=True,
 )

@@ -133,15 +133,7 @@ async def sandbox(stages: Sequence[str], settings: WorkSettings) -> AsyncIterato
     # The worker runs no model, but needs these settings to decide whether to reuse a detection.
     use_model_settings(settings)
     use_trust_list(settings.c2pa_trust_file)  # report an invalid file before any child starts
-    # Each stage declares True or False. None means that it declares nothing, and is not confined.
-    declarations = {name: load(name).confined for name in stages}
-    if undeclared := [name for name in stages if declarations[name] is None]:
-        log.warning(
-            "stage.not_confined",
-            stages=undeclared,
-            see="docs/reference/extending.md#what-a-stage-may-do",
-        )
-    confined_by_stage = {name: bool(value) for name, value in declarations.items()}
+    confined_by_stage = {name: load(name).confined for name in stages}
     pools: dict[bool, ChildPool] = {}  # by whether the pool is confined
     for is_confined in set(confined_by_stage.values()):
         names = [name for name in stages if confined_by_stage[name] is is_confined]

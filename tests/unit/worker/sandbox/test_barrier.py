@@ -29,6 +29,7 @@ from support.dng import dng
 from support.fakes.executor import InlineExecutor
 from support.jpeg_xl import transcoded
 from support.paths import ROOT, SAMPLES
+from support.pipeline import tiny_stage
 from support.validators import created, sign_upload
 
 INTRUDER = '''
@@ -89,7 +90,7 @@ def transform(inputs, parameters):
 
 STAGE = Stage(
     version=1, parameters=Nothing, transform=transform, reads=lambda _: ("original",),
-    confined={"yes": True}.get(os.environ["LC_CONFINED"]),
+    **json.loads(os.environ["LC_FIELDS"]),
 )
 '''
 
@@ -161,9 +162,9 @@ def targets(tmp_path: Path) -> Iterator[dict[str, object]]:
 
 
 def attempt(
-    targets: dict[str, object], user: str = "this user", missing: str = "", confined: str = "yes"
+    targets: dict[str, object], user: str = "this user", missing: str = "", **fields: object
 ) -> dict[str, list[str]]:
-    """Return what a child process reports that tries everything."""
+    """Return what a child process reports that tries everything, in a stage with these *fields*."""
     program = Path(str(targets["folder"])).parent / "program"
     program.mkdir()
     for name, text in (("intruder", INTRUDER), ("sitecustomize", SITE), ("worker", WORKER)):
@@ -174,7 +175,7 @@ def attempt(
             **os.environ,
             "PYTHONPATH": f"{program}:{ROOT / 'src'}",
             "LC_MISSING": missing,
-            "LC_CONFINED": confined,
+            "LC_FIELDS": json.dumps(fields),
             "PHOTO_AMQP_URL": "amqp://secret",
             "DATABASE_PASSWORD": "secret",
             "LDAP_PASSWORD": "secret",
@@ -185,7 +186,6 @@ def attempt(
     )
     assert ran.returncode == 0, ran.stderr
     assert ran.stdout.count("sandbox.incomplete") == (1 if missing else 0)
-    assert ran.stdout.count("stage.not_confined") == (0 if confined == "yes" else 1)
     return json.loads(ran.stdout.splitlines()[-1])
 
 
@@ -215,14 +215,17 @@ def test_without_seccomp_files_and_memory_are_safe(targets: dict[str, object]) -
 
 
 @pytest.mark.slow
-def test_stage_of_an_earlier_release_is_not_confined(targets: dict[str, object]) -> None:
-    """It does not declare ``confined``."""
-    found = attempt(targets, confined="unknown")
+def test_unconfined_stage_gets_all_but_our_settings(targets: dict[str, object]) -> None:
+    found = attempt(targets, confined=False)
     assert {"key file", "temporary file", "TCP", "UDP", "program", "deletion"} <= {*found["worked"]}
     assert sorted(found["secrets"]) == [
         "DATABASE_PASSWORD",
         "LDAP_PASSWORD",
     ]  # any variable but our settings may be its own
+
+
+def test_stage_is_confined_by_default() -> None:
+    assert tiny_stage("original", "small").confined is True
 
 
 def test_all_stages_of_the_package_are_confined() -> None:
