@@ -66,7 +66,7 @@ class BrokerSettings(Section):
     topology_prefix: TopologyPrefix = ""
     """A prefix for every queue and exchange, to separate pipelines that share a broker."""
     retry_delays_s: Delays = Field((5, 30, 120, 600), min_length=1, max_length=10)
-    """The delays before retries.
+    """The delays before retries, except those of webhooks and purges.
 
     A photo gets one more attempt than there are delays. Each delay has its own queue, so all delays
     must differ: write `120,121`, not `120,120`.
@@ -364,7 +364,7 @@ class NotifySettings(Section):
     )
     """Up to ten delays before retries, each at most a day. The default is the schedule that
     Standard Webhooks suggests: it lasts three days, so a receiver can be repaired after a weekend.
-    If only `PHOTO_RETRY_DELAYS_S` is set, that applies to webhooks too."""
+    """
     purge_urls: WebhookUrls = ()
     """A list of the purge URLs of Varnish, Fastly or Cloudflare.
 
@@ -442,14 +442,8 @@ class Settings:
     is_fixture: bool = False
 
     def retry_delays_s(self, subscriber: str) -> tuple[float, ...]:
-        """Return the delays before further attempts of a subscriber; webhooks have their own.
-
-        In 0.1.0 PHOTO_RETRY_DELAYS_S applied to webhooks too. It still does, unless the webhooks'
-        own setting is set.
-        """
-        webhook_delays_set = "webhook_retry_delays_s" in self.notify.model_fields_set
-        general_delays_set = "retry_delays_s" in self.broker.model_fields_set
-        if subscriber == "notify" and (webhook_delays_set or not general_delays_set):
+        """Return the delays before further attempts of a subscriber; webhooks have their own."""
+        if subscriber == "notify":
             return self.notify.webhook_retry_delays_s
         return self.broker.retry_delays_s
 

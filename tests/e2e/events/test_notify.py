@@ -189,7 +189,7 @@ async def test_a_restart_repeats_no_call(
     receiver.responses["/broken"] = _broken(2)
     environment = {
         **_to(f"{receiver.url}/good", f"{receiver.url}/broken"),
-        "PHOTO_RETRY_DELAYS_S": "0.2,3,0.8",
+        "PHOTO_WEBHOOK_RETRY_DELAYS_S": "0.2,3,0.8",
     }
     first = await fleet.start("notify", environment=environment)
     await watcher.publish(event := make_outcome())

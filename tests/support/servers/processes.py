@@ -80,6 +80,7 @@ class Space:
                 "PHOTO_STORAGE_URL": storage.as_uri(),
                 "PHOTO_TOPOLOGY_PREFIX": f"{name}.",
                 "PHOTO_RETRY_DELAYS_S": "0.2,0.4,0.8",
+                "PHOTO_WEBHOOK_RETRY_DELAYS_S": "0.2,0.4,0.8",
                 "PHOTO_LOG_FORMAT": "json",
                 "PHOTO_HTTP_PORT": "0",
             },

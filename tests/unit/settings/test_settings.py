@@ -446,9 +446,9 @@ def test_webhooks_have_delays_of_their_own() -> None:
     default = read_settings({})
     assert default.retry_delays_s("archive") == (5, 30, 120, 600)
     assert timedelta(days=3) < timedelta(seconds=sum(default.retry_delays_s("notify")))
-    # In 0.1.0 there was only one setting for both.
-    released = read_settings({"PHOTO_RETRY_DELAYS_S": "5s, 30s"})
-    assert released.retry_delays_s("notify") == released.retry_delays_s("archive") == (5, 30)
+    hasty = read_settings({"PHOTO_RETRY_DELAYS_S": "5s, 30s"})
+    assert hasty.retry_delays_s("archive") == (5, 30)
+    assert hasty.retry_delays_s("notify") == default.retry_delays_s("notify")
     typed = {"PHOTO_RETRY_DELAYS_S": "5s", "PHOTO_WEBHOOK_RETRY_DELAYS_S": "1 min; 2h\n1 day"}
     assert read_settings(typed).retry_delays_s("notify") == (60, 7200, 86_400)
     assert read_settings(typed).retry_delays_s("archive") == (5,)
