@@ -196,8 +196,8 @@ ignore `REQUESTS_CA_BUNDLE` and `CURL_CA_BUNDLE`. To trust a private certificate
 `SSL_CERT_FILE` before your application starts.
 
 A download follows redirects, for example to your S3 bucket. Another origin gets neither `key` nor
-the headers `Authorization`, `Cookie` and `Proxy-Authorization`. **It gets all other `headers`**,
-including `X-API-Key`, so pass your key as `key`.
+the headers `Authorization`, `X-API-Key`, `Cookie` and `Proxy-Authorization`. It gets all other
+`headers`.
 
 A connection is reused only within 4 seconds, because some proxies close idle ones after 5.
 """

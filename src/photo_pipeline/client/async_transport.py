@@ -11,6 +11,7 @@ from photo_pipeline.client.arguments import to_json
 from photo_pipeline.client.errors import connection_error
 from photo_pipeline.client.transport import (
     CONNECT_S,
+    KEY_HEADER,
     MAX_IDLE_S,
     ServiceRequest,
     ServiceResponse,
@@ -80,5 +81,14 @@ class AsyncTransport(Transport):
             connector=aiohttp.TCPConnector(limit=0, keepalive_timeout=MAX_IDLE_S),
             headers=self._headers,
             json_serialize=to_json,
+            middlewares=[self._keep_key_at_service],
             requote_redirect_url=False,  # requoting would break the signature of a redirect to S3
         )
+
+    async def _keep_key_at_service(
+        self, request: aiohttp.ClientRequest, send: aiohttp.ClientHandlerType
+    ) -> aiohttp.ClientResponse:
+        """Send *request*, which may follow a redirect, without the key if its origin is another."""
+        if request.url.origin() != self.base.origin():
+            request.headers.popall(KEY_HEADER, None)
+        return await send(request)

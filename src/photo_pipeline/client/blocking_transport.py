@@ -19,16 +19,22 @@ from photo_pipeline.client.blocking_connections import limited_time, new_pool, t
 from photo_pipeline.client.client import Client
 from photo_pipeline.client.errors import InvalidUrlError, UnreachableError, connection_error
 from photo_pipeline.client.files import FilePart
-from photo_pipeline.client.transport import ServiceRequest, ServiceResponse, Transport
+from photo_pipeline.client.transport import KEY_HEADER, ServiceRequest, ServiceResponse, Transport
 from photo_pipeline.text.connection_errors import plain_reason
 
 UPLOAD_CHUNK_BYTES: Final = 256 * 1024
 MAX_TIMER_ERROR_S: Final = 0.02  # a timer of gevent may fire early
 DEFAULT_HEADERS: Final = {"Accept": "*/*", "Accept-Encoding": "gzip, deflate"}  # as in aiohttp
 ONLY_REDIRECTS: Final = urllib3.Retry(
-    total=None, connect=False, read=False, other=0, redirect=10, respect_retry_after_header=False
+    total=None,
+    connect=False,
+    read=False,
+    other=0,
+    redirect=10,
+    respect_retry_after_header=False,
+    remove_headers_on_redirect={*urllib3.Retry.DEFAULT_REMOVE_HEADERS_ON_REDIRECT, KEY_HEADER},
 )
-"""Retries nothing. A redirect to another origin, such as a bucket, loses ``Authorization``."""
+"""Retries nothing. A redirect to another origin, such as a bucket, loses the credentials."""
 
 T = TypeVar("T")
 

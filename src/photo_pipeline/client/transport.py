@@ -22,6 +22,8 @@ CONNECT_S: Final = 10.0
 RESPONSE_S: Final = 60.0  # after the whole request is sent
 MAX_IDLE_S: Final = 4.0
 """A request fails if a proxy closes its idle connection just then, as Varnish does after 5 s."""
+KEY_HEADER: Final = "X-API-Key"
+"""A redirect to another origin must lose this header, which neither library knows as a secret."""
 
 T = TypeVar("T")
 

@@ -219,6 +219,24 @@ async def test_redirect_keeps_its_signature_and_loses_the_key(
     assert service.requests[0].headers["Authorization"] == "Bearer secret"
 
 
+@pytest.mark.parametrize("header", ["X-API-Key", "x-api-key"])
+async def test_key_header_follows_a_redirect_only_within_the_service(
+    new_client, service: Mock, bucket: Mock, header: str
+) -> None:
+    async def redirect(request: web.BaseRequest) -> web.Response:
+        location = bucket.url if request.path == "/moved" else "/moved"
+        return web.Response(status=307, headers={"Location": location})
+
+    service.respond = redirect
+    client = new_client(service.url, headers={header: "secret"})
+
+    await client.picture("1", "original")
+
+    assert [request.headers[header] for request in service.requests] == ["secret", "secret"]
+    (request,) = bucket.requests
+    assert "secret" not in str(request.headers)
+
+
 async def test_proxy_variables_are_ignored(
     new_client, service: Mock, closed_port: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
