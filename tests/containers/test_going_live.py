@@ -347,6 +347,6 @@ async def test_local_site_goes_public_and_survives_the_loss_of_its_volumes(tmp_p
 
         await machine.shell("docker compose down --volumes")
         await machine.shell("docker compose up --detach --wait")  # an empty site
-        await machine.shell(RESTORE_VOLUMES)
+        await machine.shell(f"{RESTORE_VOLUMES} --yes")
         assert not is_taken(api_port, LOOPBACK)
         await machine.shell("./photo-pipeline jobs")

@@ -322,6 +322,43 @@ def test_only_a_refused_recovery_starts_the_roles_again(
     assert bool(result.status) is bool(status)
 
 
+def in_terminal(command: str) -> str:
+    """Return a command that runs *command* with a terminal, into which it types its input."""
+    spawn = "import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))"
+    return f"\"$PYTHON\" -c '{spawn}' {command}"
+
+
+@pytest.mark.parametrize("arguments", ["recover", "recover --from-backup latest"])
+def test_unconfirmed_recovery_stops_nothing(clone: RecordedClone, arguments: str) -> None:
+    command = f"./photo-pipeline {arguments}"
+    without_terminal = clone.run(command, answers="y\n")
+    declined = clone.run(in_terminal(command), answers="\n")
+
+    assert "add --yes" in without_terminal.output
+    assert "stops the site" in declined.output
+    for result in (without_terminal, declined):
+        assert result.status == 1
+        assert not result.touched_containers
+    assert clone.is_running
+
+
+@pytest.mark.parametrize(
+    ("arguments", "passed"), [("recover", ""), ("recover --from-backup latest", " --yes")]
+)
+def test_confirmed_recovery_stops_the_roles(
+    clone: RecordedClone, arguments: str, passed: str
+) -> None:
+    result = clone.succeed(in_terminal(f"./photo-pipeline {arguments}"), answers="y\n")
+
+    assert result.has_order("stop api nightly", "backup recover")
+    assert result.calls[result.position("backup recover")].endswith(arguments + passed)
+
+
+def test_recovery_of_a_stopped_site_needs_no_confirmation(clone: RecordedClone) -> None:
+    clone.succeed("./photo-pipeline stop")
+    assert clone.succeed("./photo-pipeline recover").has_order("backup recover")
+
+
 @pytest.mark.parametrize(
     "arguments",
     [

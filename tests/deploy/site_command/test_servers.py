@@ -59,7 +59,7 @@ def test_restore_of_a_lost_storage_publishes_nothing_before_up(clone: RecordedCl
     assert killed.has_order("backup has-backed-up-storage", "backup recover")
     assert not clone.is_running
 
-    for command in (restore, restore, "./photo-pipeline recover"):
+    for command in (restore, restore, "./photo-pipeline recover --yes"):
         result = clone.succeed(command)
         started = result.calls[result.position("compose up")].split()
         assert "api" in started
