@@ -34,7 +34,6 @@ def main(data: Path, port: int, service_port: int) -> None:
         "PHOTO_HTTP_PORT": str(service_port),
         "PHOTO_PUBLIC_URL": shared["PHOTO_URL"],
         "PHOTO_API_KEYS": ";".join(each["line"] for each in (key, moderator, visitor)),
-        "PHOTO_SAFEGUARDS": "0.10",
         "PHOTO_PRESETS_FILE": str(HERE / "presets.toml"),
         "PHOTO_ALLOWED_ORIGINS": f"http://localhost:{port} http://127.0.0.1:{port}",
         "PHOTO_WEBHOOK_URLS": f"http://127.0.0.1:{port}/webhook",

@@ -202,7 +202,6 @@ async def open_site(
     environment |= {
         "PYTHONPATH": str(source),
         "PHOTO_API_KEYS_FILE": str(keys_file),
-        "PHOTO_SAFEGUARDS": "0.9",
         "PHOTO_UNDERSTANDING": "off",
     }
     await ours.create_indexes(environment)

@@ -101,7 +101,7 @@ def _assert_no_warning(cluster: Installation) -> dict[str, Any]:
 
 def test_check_reports_the_site_without_a_warning(site: ClusterSite) -> None:
     checks = _assert_no_warning(site.cluster)
-    assert {"safeguards", "watermark", "gate", "trash", "backup"} <= set(checks)
+    assert {"watermark", "gate", "trash", "backup"} <= set(checks)
     assert site.provider.heartbeats(site.name) == 1
 
 
@@ -110,7 +110,9 @@ async def test_photo_is_processed_and_found(cluster: Installation, coffee: str) 
         await assert_found(http, "a cup of coffee", coffee)
 
 
-async def test_new_site_has_safeguards_and_no_watermark(site: ClusterSite, coffee: str) -> None:
+async def test_new_site_refuses_mistakes_and_has_no_watermark(
+    site: ClusterSite, coffee: str
+) -> None:
     async with site.cluster.api(site.keys["website"]) as http:
         await upload(http, ROCKET, 400, is_private="true")
         photo = await get_json(http, f"/status/{coffee}")

@@ -121,7 +121,7 @@ class Site:
 
     async def assert_intact(self) -> None:
         await self.assert_serves_only_public_photos()
-        assert (await self.admin.upload(animation(), privat="true"))[0] == 400  # a safeguard
+        assert (await self.admin.upload(animation(), privat="true"))[0] == 400
         await self.assert_cron_backs_up()
 
     async def assert_cron_backs_up(self) -> None:

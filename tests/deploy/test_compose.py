@@ -23,6 +23,8 @@ from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.worker.sandbox.process import IMAGE_MODEL_BYTES, LIBRARY_BYTES
 from support.deployment.containers import (
     CONTAINERFILE,
+    PER_ROLE,
+    SMALL,
     copy_deployment,
     image_environment,
     pgvector_services,
@@ -284,6 +286,8 @@ def test_only_api_and_management_ports_are_published() -> None:
         ({}, True),  # published on this machine only
         ({"API_ADDRESS": "0.0.0.0"}, False),  # noqa: S104
         ({"API_ADDRESS": "0.0.0.0", "PHOTO_OPEN_TO_EVERYBODY": "yes"}, True),  # noqa: S104
+        ({"PHOTO_PUBLIC_URL": "https://photos.example"}, False),
+        ({"PHOTO_PUBLIC_URL": "https://photos.example", "PHOTO_OPEN_TO_EVERYBODY": "yes"}, True),
     ],
 )
 def test_published_api_needs_keys_or_an_explicit_opt_out(
@@ -292,7 +296,18 @@ def test_published_api_needs_keys_or_an_explicit_opt_out(
     api = read_compose(ROOT / "compose.yml", **environment)["services"]["api"]
     settings = read_settings(image_environment() | api["environment"])
     assert settings.access.open_to_everybody is allowed
-    assert settings.access.strict_defaults is None  # the database decides
+
+
+@pytest.mark.parametrize("files", [PER_ROLE, SMALL])
+@pytest.mark.parametrize("allowed", [False, True])
+def test_public_url_in_pipeline_env_needs_keys_too(tmp_path: Path, files, allowed: bool) -> None:
+    opt_out = "PHOTO_OPEN_TO_EVERYBODY=yes" if allowed else ""
+    (own := tmp_path / "pipeline.env").write_text(f"PHOTO_PUBLIC_URL=https://a.example\n{opt_out}")
+
+    compose = read_compose(*(ROOT / name for name in files), PIPELINE_ENV_FILE=str(own))
+
+    settings = read_settings(image_environment() | compose["services"]["api"]["environment"])
+    assert settings.access.open_to_everybody is allowed
 
 
 def test_stages_have_no_internet_access() -> None:

@@ -48,7 +48,7 @@ LINES_OF_DOT_ENV = {
     ),
     "rabbitmq": "RABBITMQ_VERSION=4.4",
     "kernel": "GLIBC_TUNABLES=glibc.pthread.rseq=1",
-    "safeguards": "PHOTO_SAFEGUARDS=0.10",
+    "deleted setting": "PHOTO_SAFEGUARDS=0.10",
 }
 OPTIONS = COMMANDS | {
     name: f"cat >>.env <<'END'\n{lines}\nEND" for name, lines in LINES_OF_DOT_ENV.items()

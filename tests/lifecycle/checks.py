@@ -84,7 +84,7 @@ class Checks:
         self.cache()
         public = [f"/photos/{photo.id}/{photo.renditions[-1]}"]
         listed = [each["url"] for each in document["renditions"]]
-        if self.service.has_safeguards and photo.private:
+        if photo.private:
             assert not any("sig=" in url for url in listed), f"a key gets links to {photo}"
         others = self._all_requests(photo)
         if not thoroughly:

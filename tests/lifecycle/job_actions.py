@@ -276,7 +276,7 @@ class JobActions:
         wanted = {"action": action, "photos": terms, "state": "paused" if paused else "running"}
         if preset:
             wanted["to"] = preset
-        if self.service.has_safeguards and not paused and needs_confirmation(action, terms, preset):
+        if not paused and needs_confirmation(action, terms, preset):
             created = self.confirm_job(wanted)
         else:
             created = self.service.call(OPERATOR, "POST", "/jobs", json=wanted)
@@ -303,7 +303,7 @@ class JobActions:
         return job
 
     def confirm_job(self, wanted: dict[str, Any]) -> dict[str, Any]:
-        """Start a job that the safeguards refuse at first, and return it as it was created."""
+        """Start a job that the service refuses at first, and return it as it was created."""
         response = self.service.request(OPERATOR, "POST", "/jobs", json=wanted)
         assert response.status == 400, f"{wanted} needs no confirmation: {response}"
         created = self.service.call(OPERATOR, "POST", "/jobs", json=wanted | {"state": "paused"})

@@ -33,7 +33,7 @@ IN_ORDER = {("hide", "unhide"), ("delete", "restore"), ("restore", "empty_trash"
 
 
 def needs_confirmation(action: str, terms: dict[str, Any], preset: str) -> bool:
-    """Return whether a site with safeguards accepts this job only if it is paused."""
+    """Return whether the service accepts this job only if it is paused."""
     if action in ("unhide", "restore"):
         return terms.keys().isdisjoint({"ids", *UNDO_TERMS.values()})
     if action == "reprocess":

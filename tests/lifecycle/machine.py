@@ -33,6 +33,7 @@ from lifecycle.history import now
 from lifecycle.job_actions import JobActions
 from lifecycle.job_checks import JobChecks
 from lifecycle.job_model import Job, Jobs
+from lifecycle.mistake_actions import MistakeActions
 from lifecycle.model import (
     BACK_END,
     CLEAN,
@@ -57,7 +58,6 @@ from lifecycle.model import (
 from lifecycle.outside import Response
 from lifecycle.pictures import File
 from lifecycle.presets import EDITED, EDITIONS, STRICTEST, Gets, presets_of_file
-from lifecycle.safeguard_actions import SafeguardActions
 from lifecycle.service import ATTEMPTS, Service
 from lifecycle.turn_actions import TurnActions
 from photo_pipeline.tools.recovery.skipping import Period
@@ -91,7 +91,7 @@ def file_name(word: str) -> str:
     return f"size-chart-{word}.png"  # resembles the folders of on-demand sizes
 
 
-class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBasedStateMachine):
+class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBasedStateMachine):
     """A library with two owners, from its first upload on."""
 
     def __init__(self, service: Service) -> None:
@@ -105,6 +105,7 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
         self.check_jobs = JobChecks(self.check, self.jobs)
         self.erasing: set[str] = set()  # the words of unfinished erasures
         self.recovery_output = ""  # of the latest ``recover``
+        self.token_requests: dict[str, dict[str, object]] = {}  # by owner
         self.fixed: set[str] = set()  # the owners whose tokens fix the creator
         self.confined: set[str] = set()  # the owners whose tokens fix ``private``
         self.has_stale_message = False  # of a replaced run; it waits for ``detect``
@@ -178,12 +179,9 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
         assert response.status in expected, f"{caller}: {method} {url}: {response}; {photo}"
         return response.status < 300
 
-    @initialize(first=presets, second=presets, plan=st.none() | backup_plans, legacy=rarely)
-    def begin(
-        self, first: str, second: str, plan: BackupPlan | None = None, legacy: bool = False
-    ) -> None:
+    @initialize(first=presets, second=presets, plan=st.none() | backup_plans)
+    def begin(self, first: str, second: str, plan: BackupPlan | None = None) -> None:
         assume(first != second)  # also skips the first example of Hypothesis, which only repeats
-        self.service.set_safeguards(on=not legacy)
         self.upload(owner=0, with_token=True, preset=first)
         self.upload(owner=1, with_token=True, preset=second)
         if plan:  # few lives would otherwise be long enough for a whole backup
@@ -204,10 +202,23 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
         quota = {"max_photos": MAX_PHOTOS, "max_bytes": MAX_BYTES}
         self.service.call(OPERATOR, "PUT", f"/owners/{owner}", json=quota)
         wanted = {"owner": owner, "scopes": ["upload", "read", "edit"], **fixed}
-        created = self.service.call(BACK_END, "POST", "/tokens", json=wanted)
-        self.service.keys[owner] = created["token"]
+        self.token_requests[owner] = wanted
+        # A preset without a gate lets the token replace the file of any photo.
+        self.service.keys[owner] = self.new_token(owner, "public")
         self.fixed = self.fixed | {owner} if "creator" in fixed else self.fixed - {owner}
         self.confined = self.confined | {owner} if "private" in fixed else self.confined - {owner}
+
+    def new_token(self, owner: str, preset: str) -> str:
+        wanted = self.token_requests[owner] | {"preset": preset}
+        return self.service.call(BACK_END, "POST", "/tokens", json=wanted)["token"]
+
+    def uploader(self, caller: str, preset: str) -> str:
+        """Return who sends an upload of *caller*: an owner needs a token with its *preset*."""
+        if caller not in self.owners:
+            return caller
+        name = f"{caller} with {preset}"
+        self.service.keys[name] = self.new_token(caller, preset)
+        return name
 
     @rule(owner=owners)
     @at_most_every(20)
@@ -238,7 +249,9 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
             fields["imported"] = True
         form = aiohttp.FormData(texts)
         form.add_field("file", fields["file"].data, filename=file_name(fields["word"]))
-        response = self.service.request(caller, "POST", "/upload/", data=form)
+        response = self.service.request(
+            self.uploader(caller, preset), "POST", "/upload/", data=form
+        )
         is_allowed = self.library.has_room(fields["owner"]) and caller not in self.library.banned
         assert response.status == (202 if is_allowed else 403), response
         if response.status == 202:
@@ -296,7 +309,7 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
             current = self.library.presets[photo.preset]
             # Like an owner's edit, a cover never gives up a restriction, whoever asks for it.
             photo.take_current_preset(current, self.service.choice_for(photo.id), by_owner=True)
-            photo.change_cover(covered=not undoes, safeguards=self.service.has_safeguards)
+            photo.change_cover(covered=not undoes)
         self.check.photo(photo)
         self.check.awaits_detection(photo)
 
@@ -325,7 +338,7 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
         if not keep_texts:
             photo.copyright = None
         self.give_current_preset(photo, self.name_caller(caller, photo))
-        photo.replace(file, safeguards=self.service.has_safeguards)
+        photo.replace(file)
         document = self.check.photo(photo)
         if photo.running:
             return
@@ -552,7 +565,8 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
         data = fields["file"].data
         headers = VERSION | BYTES | {"Upload-Length": str(len(data))}
         headers["Upload-Metadata"] = metadata(filename=file_name(fields["word"]), **form)
-        response = self.service.request(caller, "POST", "/tus/", headers=headers, data=data[:size])
+        sender = self.uploader(caller, preset)
+        response = self.service.request(sender, "POST", "/tus/", headers=headers, data=data[:size])
         assert response.status == (201 if self.library.has_room(form["owner"]) else 403), response
         if response.status == 201:
             url = urlsplit(response.headers["Location"]).path
@@ -571,7 +585,8 @@ class PhotoLife(BackupActions, JobActions, SafeguardActions, TurnActions, RuleBa
     def append(self, caller: str, upload: Upload, end: int) -> Response:
         headers = VERSION | BYTES | {"Upload-Offset": str(upload.offset)}
         data = upload.data[upload.offset : end]
-        return self.service.request(caller, "PATCH", upload.url, headers=headers, data=data)
+        sender = self.uploader(caller, upload.fields["preset"])
+        return self.service.request(sender, "PATCH", upload.url, headers=headers, data=data)
 
     @has_uploads
     @rule(number=photos, finishes=st.sampled_from((True, True, False)))

@@ -156,7 +156,7 @@ class Photo:
     exempt: bool = field(default=False, compare=False)  # an approval may override the blocklist
     restored: bool = field(default=False, compare=False)
     gated: bool = False  # it had a gate at some time
-    uncovered: bool = field(default=False, compare=False)  # a safeguard has held it at some time
+    uncovered: bool = field(default=False, compare=False)  # a lost cover has held it at some time
     swapped: bool | None = field(default=False, compare=False)  # see ``may_approve_blindly``
     revision: int = field(default=0, compare=False)
     seen: int = field(default=0, compare=False)  # the revision that the moderator saw last
@@ -415,17 +415,17 @@ class Photo:
         self._judge_again()
 
     @also_for_twins
-    def change_cover(self, *, covered: bool, safeguards: bool) -> None:
+    def change_cover(self, *, covered: bool) -> None:
         if covered == self.covered:
             return
         if not covered:
             self._swap()
         self.covered = covered
-        self._judge_again(uncovers=safeguards and not covered)
+        self._judge_again(uncovers=not covered)
 
     @also_for_twins
-    def replace(self, file: File, *, safeguards: bool) -> None:
-        uncovers = safeguards and self.covered
+    def replace(self, file: File) -> None:
+        uncovers = self.covered
         self._swap()
         self.former_files += (self.file,)
         former = FormerPicture(self.file, self.edit, self.covered, self.released_whole)
@@ -834,7 +834,7 @@ class Library:
     backup_has_other_presets: bool = False
     files: int = 0
     takes_turns: bool = False
-    banned: set[str] = field(default_factory=set)  # owners, on a site with safeguards
+    banned: set[str] = field(default_factory=set)  # owners
     erased_owners: set[str] = field(default_factory=set)
     erased_since_backup: set[str] = field(default_factory=set)  # also the owners who returned
     backup: dict[str, Photo] | None = None

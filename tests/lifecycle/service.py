@@ -71,7 +71,6 @@ MAX_SKIPPED_S = 3.0  # see ``wait_for_next_run``; longer intervals stay as they 
 WORKERS = ("resize", "inspect", "watermark", "detect")
 OTHER_ROLES = ("api", "notify", "archive", "reconcile")
 TRASH_S = 86_400
-SAFEGUARDS = "0.10"
 
 CONSTANTS = {
     "api.endpoints.pictures.sizing:_REPEAT_AFTER_S": (0.2,) * 300,
@@ -107,7 +106,6 @@ class Service:
         self._space, self._run = space, loop.run_until_complete
         self.paused: set[str] = set()
         self.has_trash = True
-        self.has_safeguards = False
         self._defers = False
         self._roles = {role: AsyncExitStack() for role in OTHER_ROLES}
         self._detecting = asyncio.Event()
@@ -159,9 +157,7 @@ class Service:
     @property
     def _settings(self) -> Settings:
         trash_s = TRASH_S if self.has_trash else 0
-        safeguards = SAFEGUARDS if self.has_safeguards else "false"
-        switches = {"PHOTO_TRASH_S": str(trash_s), "PHOTO_SAFEGUARDS": safeguards}
-        return read_settings(self._variables | switches)
+        return read_settings(self._variables | {"PHOTO_TRASH_S": str(trash_s)})
 
     # Roles
 
@@ -221,12 +217,6 @@ class Service:
     def set_trash(self, *, on: bool) -> None:
         if on != self.has_trash:
             self.has_trash = on
-            self._restart_api()
-
-    def set_safeguards(self, *, on: bool) -> None:
-        """Switch the safeguards of the API and the commands. Elsewhere, they only change events."""
-        if on != self.has_safeguards:
-            self.has_safeguards = on
             self._restart_api()
 
     def set_turns(self, *, on: bool) -> None:
@@ -501,7 +491,6 @@ class Service:
         for role in sorted(self.paused):
             self.resume(role)
         self.set_trash(on=True)
-        self.set_safeguards(on=False)
         self.set_turns(on=False)
         # Otherwise ``reconcile`` could write takedown records for photos that it has just read.
         self.pause("reconcile")

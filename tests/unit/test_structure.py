@@ -9,7 +9,6 @@ from pathlib import Path
 import pytest
 
 import photo_pipeline
-from photo_pipeline.settings.safeguards import Safeguard
 
 PACKAGE = Path(photo_pipeline.__file__).parent
 RELEASED_TWICE = {"Origin", "PhotoCounts", "Upload"}
@@ -98,24 +97,3 @@ def test_only_the_verdict_rules_use_the_steps_of_moderation(modules) -> None:
     }
 
     assert users == {"photo_pipeline.domain.verdicts"}
-
-
-def _attributes(tree: ast.Module) -> set[str]:
-    return {node.attr for node in ast.walk(tree) if isinstance(node, ast.Attribute)}
-
-
-def test_level_of_safeguards_is_read_only_to_report_it(modules) -> None:
-    """Any other module asks for its rule by name, in ``active_safeguards``."""
-    readers = {name for name, tree in modules.items() if "safeguards" in _attributes(tree)}
-
-    assert readers == {
-        "photo_pipeline.settings.sections",
-        "photo_pipeline.api.endpoints.session",
-        "photo_pipeline.tools.check.public_site",
-    }
-
-
-def test_every_safeguard_is_asked_for(modules) -> None:
-    attributes = {name for tree in modules.values() for name in _attributes(tree)}
-
-    assert [rule for rule in Safeguard if rule.name not in attributes] == []

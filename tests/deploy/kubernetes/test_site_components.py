@@ -31,7 +31,7 @@ from support.programs import kubectl
 @pytest.mark.parametrize("folder", SITES)
 def test_roles_and_commands_have_the_settings_of_the_folder(folder: str, tmp_path: Path) -> None:
     site = tmp_path / "site"
-    write_site(site, url="https://own.example.org", origins=(), repository=None, defaults="0.10")
+    write_site(site, url="https://own.example.org", origins=(), repository=None)
     (tmp_path / "amqp-url").write_text("amqp://user:word@rabbitmq:5672/")
     (tmp_path / "mongo-url").write_text("mongodb://user:word@mongodb/photos")
     for workload in (*roles(folder).values(), commands(folder), backup_job(folder)):
@@ -40,7 +40,6 @@ def test_roles_and_commands_have_the_settings_of_the_folder(folder: str, tmp_pat
         settings = read_settings(variables | {"PHOTO_SETTINGS_FILE": str(site / "settings.env")})
         assert settings.http.public_url.text == "https://own.example.org"
         assert settings.process.presets_file == Path(mount_of(workload, "site"), "presets.toml")
-        assert settings.access.safeguards == "0.10"
         assert settings.store.trash_s
         assert len(workload.main["envFrom"]) == 1  # photo-trash would override the folder
 

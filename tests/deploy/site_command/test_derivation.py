@@ -46,7 +46,6 @@ def test_new_site_has_a_proxy_a_schedule_and_the_latest_defaults(clone: Recorded
     assert services["rabbitmq"]["image"].endswith("rabbitmq:4.4-management")
     assert services["nightly"]["environment"]["BACKUP_HEARTBEAT_URL"] == HEARTBEAT_URL
     settings = read_settings(services["api"]["environment"])
-    assert settings.access.safeguards == "0.10"
     assert settings.access.api_keys_file == Path("/run/site/keys")
     assert not settings.access.open_to_everybody
 

@@ -32,7 +32,7 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> RecordedClone:
     return clone
 
 
-def test_site_has_keys_and_safeguards_and_only_local_ports(clone: RecordedClone) -> None:
+def test_site_has_keys_and_only_local_ports(clone: RecordedClone) -> None:
     services = clone.services()
 
     assert {"caddy", "nightly"}.isdisjoint(services)
@@ -40,7 +40,6 @@ def test_site_has_keys_and_safeguards_and_only_local_ports(clone: RecordedClone)
     assert {port["host_ip"] for port in ports} == {"127.0.0.1"}
     settings = read_settings(services["api"]["environment"])
     assert settings.http.public_url.text == "http://localhost:8100"
-    assert settings.access.safeguards == "0.10"
     assert settings.access.api_keys_file == Path("/run/site/keys")
     assert settings.store.trash_s
 

@@ -16,6 +16,7 @@ import pytest
 from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX
 from photo_pipeline.errors import NotAuthenticatedError
 from support.http_contract import HttpContract, RecordedResponse, http_contract
+from support.owners import KEYS, OPERATOR
 from support.paths import SAMPLES
 from support.readiness import until_readiness
 from support.servers.processes import Fleet, RoleProcess, Space
@@ -352,12 +353,13 @@ async def _start_without_the_database(fleet: Fleet, **settings: str) -> RoleProc
 
 
 async def _without_the_database(fleet: Fleet) -> None:
-    # Whether a caller needs a key depends on the defaults, which MongoDB knows.
+    # Only MongoDB knows whether the site may be served without keys.
     undecided = await _start_without_the_database(fleet)
     for path in ("/presets", "/metrics"):
         await _ask(fleet, undecided, Case(503, path), {})
 
-    api = await _start_without_the_database(fleet, PHOTO_STRICT_DEFAULTS="no")
+    api = await _start_without_the_database(fleet, PHOTO_API_KEYS=KEYS)
+    fleet.http.headers["X-API-Key"] = OPERATOR
     paths = (
         "/status/a",
         "/photos/a",

@@ -19,7 +19,7 @@ from support.waiting import until
 PICTURE = save(gaussian_noise((200, 180), 40, 99), "PNG")
 TUS = {"Tus-Resumable": "1.0.0"}
 JUGGLED = [f"juggled {number}" for number in range(6)]
-# The recipe of release 0.7.0, which needs no safeguards.
+# A ban that deletes the photos, instead of hiding them as the guide does.
 BAN_BY_DELETION = """
 ./api website /owners/bob -X PUT -d '{"max_per_day": 0}' | jq .max_per_day
 BAN=$(./api website /jobs -d '{"action": "delete", "photos": {"owner": "bob"}}' | jq -r .id)
@@ -84,7 +84,7 @@ def folder(tmp_path: Path) -> Path:
 
 
 async def test_guide_hides_all_photos_and_destroys_none(space: Space, folder: Path) -> None:
-    space = configured(space, PHOTO_TRASH_S="7d", PHOTO_SAFEGUARDS="0.10")
+    space = configured(space, PHOTO_TRASH_S="7d")
     async with Fleet(space) as fleet, http_session() as http:
         api = await fleet.start_api("api,resize,reconcile")
         operator = Caller(http, api.url, OPERATOR)
@@ -140,7 +140,7 @@ async def test_ban_by_deletion_holds_until_it_is_lifted(space: Space, folder: Pa
             await fleet.start("reconcile")
         assert ban.result().split() == ["0", "0"]
 
-        assert (await bob.upload(PICTURE))[0] == 429
+        assert (await bob.upload(PICTURE))[0] == 401
         assert await send_chunk(bob, unfinished, len(PICTURE) - 1) == 429
         for photo_id in photos.ids.values():
             path = f"/photos/{photo_id}"

@@ -25,7 +25,7 @@ serve = "signed"
 
 @pytest.fixture
 def space(space: Space) -> Space:
-    space = configured(space, PHOTO_SAFEGUARDS="0.10")
+    space = configured(space)
     (space.storage.parent / "presets.toml").write_text(PRESETS)
     return space
 

@@ -16,6 +16,7 @@ from motor.motor_asyncio import AsyncIOMotorClient
 from PIL import Image
 
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from support.owners import KEYS, OPERATOR
 from support.paths import SAMPLES
 from support.readiness import until_readiness
 from support.servers.processes import Fleet, RoleProcess, Space, new_space
@@ -369,8 +370,9 @@ async def test_status_supports_conditional_requests(fleet: Fleet, api: RoleProce
 async def test_database_outage_is_503_and_stores_nothing(
     fleet: Fleet,
 ) -> None:
-    # With the strict defaults, an API without keys would refuse the upload before it reads it.
-    unavailable = {"PHOTO_MONGO_URL": "mongodb://127.0.0.1:1/none", "PHOTO_STRICT_DEFAULTS": "no"}
+    # An API without keys would refuse the upload before it reads it.
+    unavailable = {"PHOTO_MONGO_URL": "mongodb://127.0.0.1:1/none", "PHOTO_API_KEYS": KEYS}
+    fleet.http.headers["X-API-Key"] = OPERATOR
     api = await fleet.start_api(environment=unavailable, ready=False)
     await fleet.until_ready(api, ready=False)
 

@@ -58,11 +58,11 @@ async def test_check_names_what_is_undone_on_a_public_site(space: Space, tmp_pat
     (file := tmp_path / "settings.env").write_text("PHOTO_PUBLIC_URL=https://photos.example\n")
     environment = space.environment | {"PHOTO_SETTINGS_FILE": str(file)}
 
-    status, output = await _run(environment, "--role", "api")
+    status, output = await _run(environment | {"PHOTO_OPEN_TO_EVERYBODY": "yes"}, "--role", "api")
 
     assert status == 0, output
     assert "anyone who can reach https://photos.example can delete photos" in output
-    assert "access, safeguards, watermark, trash, backup" in output.partition("\nwarnings: ")[2]
+    assert "access, watermark, trash, backup" in output.partition("\nwarnings: ")[2]
 
 
 async def test_check_declares_no_queue_and_claims_no_storage(space: Space) -> None:

@@ -24,7 +24,7 @@ async def _round(database: Database) -> int:
     return await tombstones.clean_tombstones(*stores, asyncio.Event())
 
 
-async def test_rounds_resume_and_begin_again(
+async def test_rounds_resume_and_end_after_one_pass(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(tombstones, "PAGE_SIZE", 2)
@@ -38,7 +38,7 @@ async def test_rounds_resume_and_begin_again(
         await photos.vectors.put(photo.id, photo.run, vector(), recipe=None)
     assert [await _round(database) for _ in range(2)] == [4, 1]
     await photos.vectors.put(deleted[0].id, deleted[0].run, vector(), recipe=None)
-    assert await _round(database) == 1
+    assert await _round(database) == 0
 
 
 async def test_only_deleted_photos_lose_their_texts(database: Database) -> None:

@@ -29,14 +29,14 @@ TEXTS = {
 ALL = set(TEXTS)
 CREDITS = {"creator", "copyright"}
 GROUPS = ["alt_text", "title", "caption", "keywords", "creator", "copyright"]
-# The stages of a preset, and the texts of a file that visitors get without and with safeguards.
+# The stages of a preset, and the texts of a file that visitors get.
 PRESETS = [
-    ({RESIZE: {}}, ALL, CREDITS),
-    ({RESIZE: {"metadata": {"keep": []}}}, ALL - {"creator"}, set()),
-    ({RESIZE: {"metadata": {"keep": ["caption"]}}}, ALL - {"creator"}, {"caption", "headline"}),
-    ({RESIZE: {"metadata": {"keep": GROUPS}}, "detect": {"blur_faces": []}}, ALL, ALL),
-    ({RESIZE: {"metadata": {"keep": GROUPS}}, "detect": {"blur_faces": ["640"]}}, CREDITS, CREDITS),
-    ({RESIZE: {"metadata": {"keep": GROUPS}}, "detect": {"blur_plates": ["64"]}}, CREDITS, CREDITS),
+    ({RESIZE: {}}, CREDITS),
+    ({RESIZE: {"metadata": {"keep": []}}}, set()),
+    ({RESIZE: {"metadata": {"keep": ["caption"]}}}, {"caption", "headline"}),
+    ({RESIZE: {"metadata": {"keep": GROUPS}}, "detect": {"blur_faces": []}}, ALL),
+    ({RESIZE: {"metadata": {"keep": GROUPS}}, "detect": {"blur_faces": ["640"]}}, CREDITS),
+    ({RESIZE: {"metadata": {"keep": GROUPS}}, "detect": {"blur_plates": ["64"]}}, CREDITS),
 ]
 
 
@@ -47,9 +47,8 @@ def photo_with(stages, **sources) -> Photo:
     return Photo.model_validate(dict(photo) | fields | layers.shown | layers.stored)
 
 
-def photos_and_texts(*, only_kept_texts: bool):
-    for stages, without_setting, with_setting in PRESETS:
-        of_file = with_setting if only_kept_texts else without_setting
+def photos_and_texts():
+    for stages, of_file in PRESETS:
         for source in ("embedded", "inherited", "sidecar"):
             yield photo_with(stages, **{source: TEXTS}), of_file
         for source in ("upload", "edits"):
@@ -62,17 +61,14 @@ def photos_and_texts(*, only_kept_texts: bool):
         yield early.model_copy(update=changes), ALL - {"title"}
 
 
-@pytest.mark.parametrize("only_kept_texts", [True, False])
-async def test_visitors_find_exactly_what_they_read(database, only_kept_texts: bool) -> None:
+async def test_visitors_find_exactly_what_they_read(database) -> None:
     photos = MongoPhotos(database)
     await photos.ensure_indexes()
     expected = {}
-    for photo, names in photos_and_texts(only_kept_texts=only_kept_texts):
+    for photo, names in photos_and_texts():
         await photos.insert(photo)
         expected[photo.id] = names
-    view = Selection(
-        statuses=NOT_DELETED, public=True, for_visitors=True, only_kept_texts=only_kept_texts
-    )
+    view = Selection(statuses=NOT_DELETED, public=True, for_visitors=True)
 
     async def items(**terms):
         rows = await photos.summaries(replace(view, **terms), 100, UNKNOWN)

@@ -33,31 +33,23 @@ class Keys:
         return 1
 
 
-async def test_all_photos_get_keys_and_recent_changes_are_corrected(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
+async def test_all_photos_get_keys(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search_keys, "PAUSE_S", 0)
-    keys, begin = Keys(missing=5), utc_now()
+    keys = Keys(missing=5)
     renew = search_keys.reindex_task(cast(MongoSearchKeys, keys))
-    assert await renew(asyncio.Event()) == 6
+    assert await renew(asyncio.Event()) == 5
     assert keys.missing == 0
     assert await renew(asyncio.Event()) == 0
-    monkeypatch.setattr(search_keys, "COMPARE_INTERVAL_S", 0)
-    assert await renew(asyncio.Event()) == 1
-    # First the last hour, in which an earlier release may have run; then only new changes.
-    assert keys.looked_at[0] < begin - search_keys.UPGRADE_DURATION / 2 < begin <= keys.looked_at[1]
 
 
-async def test_comparison_ends_after_the_upgrade_window(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_changes_are_checked_only_with_allowed_labels(monkeypatch) -> None:
     monkeypatch.setattr(search_keys, "COMPARE_INTERVAL_S", 0)
-    keys = Keys(missing=0)
+    keys, begin = Keys(missing=0), utc_now()
     renew = search_keys.reindex_task(cast(MongoSearchKeys, keys))
-    monkeypatch.setattr(search_keys, "utc_now", lambda: utc_now() + search_keys.UPGRADE_DURATION)
-    assert await renew(asyncio.Event()) == 1  # the last check reaches the end of the window
     assert await renew(asyncio.Event()) == 0
-    assert len(keys.looked_at) == 1
     with allowing("rifle"):  # a worker may lack the setting
         assert await renew(asyncio.Event()) == 1
+    assert keys.looked_at[0] >= begin
 
 
 async def test_label_scan_continues_after_a_batch_without_changes() -> None:

@@ -83,3 +83,13 @@ def test_process_gets_other_variables_and_commands_get_their_key(
         "url": "https://photos.example",
         "headers": {"Authorization": "Bearer hush"},
     }
+
+
+@pytest.mark.parametrize("name", ["SAFEGUARDS", "STRICT_DEFAULTS", "HIDING_EVENTS"])
+@pytest.mark.parametrize("rest", ["=0.10", "=false", "=nonsense", "_FILE=/missing"])
+def test_deleted_variable_is_ignored(tmp_path: Path, name: str, rest: str) -> None:
+    environment = saved(tmp_path, f"PHOTO_{name}{rest}")
+
+    settings = read_settings(environment)
+
+    assert settings == read_settings(saved(tmp_path, ""))

@@ -14,7 +14,7 @@ from photo_pipeline.api.access.api_keys.keys import digest_of
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import read_plans
-from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.settings import SECTIONS, Settings, read_settings
 from photo_pipeline.settings.restic import restic_environment
 from photo_pipeline.tools.check.finding import Severity
 from photo_pipeline.tools.check.run import checks
@@ -36,9 +36,8 @@ def settings_of(folder: Path) -> Settings:
     return read_settings(environment_of(folder))
 
 
-@pytest.mark.parametrize(("defaults", "limit"), [(None, "default"), ("0.9", "*")])
-async def test_site_has_keys_a_gate_and_a_trash(tmp_path: Path, capsys, defaults, limit) -> None:
-    init(tmp_path, origins=["https://example.org", "http://localhost:3000"], defaults=defaults)
+async def test_site_has_keys_a_gate_and_a_trash(tmp_path: Path, capsys) -> None:
+    init(tmp_path, origins=["https://example.org", "http://localhost:3000"])
 
     settings = settings_of(tmp_path)
     printed = json.loads(capsys.readouterr().out)["keys"]
@@ -46,7 +45,7 @@ async def test_site_has_keys_a_gate_and_a_trash(tmp_path: Path, capsys, defaults
     assert {name: key.digest for name, key in keys.items()} == {
         name: digest_of(printed[name]) for name in ("website", "visitor", "moderator", "admin")
     }
-    assert keys["website"].limits.preset == limit
+    assert keys["website"].limits.preset == "*"
     assert (keys["visitor"].scopes, keys["visitor"].limits.view) == ({"read"}, "visitor")
     assert read_plans(settings).presets.named("default").gate is Gate.HOLD
     assert settings.http.allowed_origins == ("https://example.org", "http://localhost:3000")
@@ -58,29 +57,19 @@ async def test_site_has_keys_a_gate_and_a_trash(tmp_path: Path, capsys, defaults
     assert not any(key in stored for key in printed.values())
 
 
-@pytest.mark.parametrize("safeguards", [True, False])
-async def test_safeguards_are_written_or_recommended(tmp_path: Path, capsys, safeguards) -> None:
-    init(tmp_path, safeguards=safeguards)
+def test_settings_file_repeats_no_default(tmp_path: Path) -> None:
+    init(tmp_path, origins=["https://example.org"])
+    written = settings_of(tmp_path)
+    defaults = read_settings({})
 
-    settings = settings_of(tmp_path)
-    assert settings.access.safeguards is safeguards
-    advice = capsys.readouterr().err.splitlines()
-    assert ["--defaults 0.10" in line for line in advice] == ([] if safeguards else [True])
-    finding = await dict(checks(["api"], settings))["safeguards"]()
-    assert finding.verdict is (Severity.OK if safeguards else Severity.WARNING)
-
-
-@pytest.mark.parametrize("safeguards", [True, False])
-@pytest.mark.parametrize("release", ["0.9", "0.10"])
-def test_defaults_name_their_safeguards(tmp_path: Path, capsys, safeguards, release) -> None:
-    init(tmp_path, defaults=release, safeguards=safeguards)
-
-    assert settings_of(tmp_path).access.safeguards == release
-    assert capsys.readouterr().err == ""
+    for name in SECTIONS:
+        section = getattr(written, name)
+        for field in section.model_fields_set:
+            assert getattr(section, field) != getattr(getattr(defaults, name), field), field
 
 
 async def test_appended_check_reaches_an_appended_preset(tmp_path: Path) -> None:
-    init(tmp_path, defaults="0.9")
+    init(tmp_path)
     with (tmp_path / "presets.toml").open("a") as file:
         file.write('detect.review_text = ["phone"]\n[avatar]\nresize.sizes = [256]\n')
 
@@ -93,18 +82,17 @@ async def test_appended_check_reaches_an_appended_preset(tmp_path: Path) -> None
 
 
 async def test_check_shows_that_a_misnamed_table_shares_nothing(tmp_path: Path) -> None:
-    init(tmp_path, defaults="0.9")
+    init(tmp_path)
     file = tmp_path / "presets.toml"
     file.write_text(file.read_text().replace('["*"]', "[all]"))
 
     finding = await dict(checks(["api"], settings_of(tmp_path)))["preset default"]()
 
-    assert finding.text == "gate off, serve public, watermark"
+    assert finding.text == "gate hold, serve public, watermark"
 
 
-@pytest.mark.parametrize("defaults", [None, "0.9"])
-def test_uncommented_watermark_reserves_every_clean_picture(tmp_path: Path, defaults) -> None:
-    init(tmp_path, defaults=defaults)
+def test_uncommented_watermark_reserves_every_clean_picture(tmp_path: Path) -> None:
+    init(tmp_path)
     file = tmp_path / "presets.toml"
 
     file.write_text(re.sub(r"(?m)^# (?=\S+ = |\[)", "", file.read_text()))
@@ -116,7 +104,7 @@ def test_uncommented_watermark_reserves_every_clean_picture(tmp_path: Path, defa
         assert default.reserves(str(size), "resize")
         assert str(size) in default.stages["watermark"]["renditions"]
     assert {presets.named(name).gate for name in presets.own_names} == {Gate.HOLD}
-    assert presets.own_names == ({"default"} if defaults else {"default", "clean"})
+    assert presets.own_names == {"default"}
     assert not presets.warnings
 
 

@@ -72,12 +72,11 @@ async def test_only_the_ban_is_recorded_and_names_no_owner(site: FakeSite) -> No
     assert "bob" not in str(record)
 
 
-@pytest.mark.parametrize(("has_rule", "revoked"), [(True, ["bob"]), (False, [])])
-async def test_repeated_ban_revokes_tokens_with_safeguards(site, has_rule, revoked) -> None:
+async def test_repeated_ban_revokes_tokens(site) -> None:
     tokens = {"ada": site.owner, "bob": await site.operator.token("bob")}
     await set_limits(site, 0)
-    await restore(site, ban_revokes_access=has_rule)
-    assert [name for name in tokens if await tokens[name].status("/photos") == 401] == revoked
+    await restore(site)
+    assert [name for name in tokens if await tokens[name].status("/photos") == 401] == ["bob"]
 
 
 async def test_dry_run_bans_nobody(site: FakeSite) -> None:

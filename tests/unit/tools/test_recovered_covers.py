@@ -1,12 +1,9 @@
 """A photo that has lost a cover still needs an approval after ``recover`` has rebuilt its edit."""
 
-from dataclasses import replace
-
 import pytest
 from PIL import Image
 
 from photo_pipeline.domain.removal.takedowns import takedowns_of
-from photo_pipeline.settings import read_settings
 from photo_pipeline.storage.blobs import TAKEDOWNS
 from photo_pipeline.storage.upload_records import write_upload_record
 from photo_pipeline.tools.recovery.files import replace_files
@@ -15,8 +12,7 @@ from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pictures import save
 from support.recovery import recreate_documents, takedown_recovery
 
-SETTINGS = read_settings({"PHOTO_SAFEGUARDS": "0.10"})
-pytestmark = [pytest.mark.mongodb, pytest.mark.parametrize("site", [SETTINGS], indirect=True)]
+pytestmark = pytest.mark.mongodb
 
 
 async def change(site: FakeSite, method: str, path: str, **body: object) -> None:
@@ -60,7 +56,7 @@ async def test_recreated_document_remembers_the_lost_cover(site: FakeSite, is_re
     await write_upload_record(covered.model_copy(update={"owner": None}), site.world.blobs)
     await photos.remove(site.photo.id)
 
-    recovery = replace(takedown_recovery(site.services), reviews_uncovering=not is_recorded)
+    recovery = takedown_recovery(site.services)
     await recreate_documents(recovery, from_backup=True)
 
     await assert_only_an_approval_releases(site)
@@ -73,7 +69,7 @@ async def test_stored_edit_that_lacks_a_cover_of_the_backup_needs_a_review(site:
     await change(site, "DELETE", "/photos/{}/cover")
     await photos.become(backup)
 
-    replaced = await replace_files(photos, site.world.blobs, None, reviews_uncovering=True)
+    replaced = await replace_files(photos, site.world.blobs, None)
 
     assert replaced.runs == 1
 

@@ -2,7 +2,7 @@
 
 import asyncio
 import shutil
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from datetime import timedelta
@@ -144,20 +144,6 @@ async def test_copy_of_the_database_does_not_pass_for_the_running_site(live, sec
     async with run_in_background(live.role().watch()):
         with pytest.raises(BackupError, match="running site"):
             await second.restore(yes=True)
-
-
-@pytest.mark.usefixtures("short_wait")
-@pytest.mark.parametrize("change", [Site.upload, Site.take_down])
-async def test_site_without_a_heartbeat_is_noticed_by_its_changes(
-    live, second, monkeypatch, change: Callable[[Site], Awaitable[None]]
-) -> None:
-    async def change_during_the_wait(*_: object) -> None:
-        await change(live)
-
-    monkeypatch.setattr(running_site, "_require_same_record", change_during_the_wait)
-
-    with pytest.raises(BackupError, match="its files have just changed"):
-        await second.restore()
 
 
 @pytest.mark.usefixtures("short_wait")

@@ -17,7 +17,7 @@ from support.paths import ROOT
 @pytest.fixture
 def site(tmp_path: Path) -> Path:
     folder = tmp_path / "my site"
-    write_site(folder, url="https://example.org", origins=(), repository=None, defaults="0.10")
+    write_site(folder, url="https://example.org", origins=(), repository=None)
     return folder
 
 

@@ -11,7 +11,6 @@ from photo_pipeline.api.access.api_keys.keys import (
     Keyring,
     key_line,
     make_key,
-    make_token,
     parse_keys,
 )
 from photo_pipeline.api.access.browser_sessions import COOKIE, SECURE_COOKIE
@@ -61,10 +60,16 @@ async def test_with_https_no_other_site_can_replace_the_cookie(client: Client) -
     own = secure[SECURE_COOKIE]
     assert (own["secure"], own["path"], own["domain"]) == (True, "/", "")
     assert await reads(client, f"{COOKIE}=of-another-site; {SECURE_COOKIE}={own.value}")
-    # Processes of release 0.1.0 know only this name.
-    assert secure[COOKIE].value == own.value
-    async with client.delete("/session", headers={**HTTPS, "Cookie": f"{COOKIE}=x"}) as response:
-        assert {*response.cookies} == {SECURE_COOKIE, COOKIE}
+    assert [*secure] == [SECURE_COOKIE]
+    async with client.delete("/session", headers=HTTPS) as response:
+        assert [*response.cookies] == [SECURE_COOKIE]
+
+
+async def test_with_https_a_cookie_without_the_prefix_is_ignored(client: Client) -> None:
+    planted = {"Cookie": f"{COOKIE}={(await sign_in(client, {}))[COOKIE].value}"}
+
+    assert (await client.get("/photos", headers=planted)).status == 200
+    assert (await client.get("/photos", headers=planted | HTTPS)).status == 401
 
 
 @pytest.mark.parametrize("headers", [{}, HTTPS])
@@ -79,9 +84,3 @@ async def test_a_browser_has_one_session(client: Client, headers: dict[str, str]
     second = sent(await sign_in(client, headers, first, OTHER_KEY))
     assert not await reads(client, first)
     assert await reads(client, second)
-
-
-async def test_session_survives_an_upgrade(client: Client, access: AccessControl) -> None:
-    token, digest = make_token()
-    await access.sessions.begin(digest, access.keyring.keys[0].digest.hex())
-    assert await reads(client, f"{COOKIE}={token}")

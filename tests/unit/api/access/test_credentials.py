@@ -22,7 +22,6 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.keyless import KeylessAccess
 from photo_pipeline.api.access.proxies import TrustedProxies, parse_group_scopes
-from photo_pipeline.settings import read_settings
 from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.urls.signed_urls import Signer, signature
 from support.api import api_over
@@ -64,9 +63,8 @@ async def name_caller(request: web.Request, handler: Handler) -> web.StreamRespo
 
 @pytest.fixture
 async def operator(world: World, access: AccessControl) -> AsyncIterator[Caller]:
-    signer = Signer(secrets=(SECRET,), signs_private=False)
-    settings = read_settings({"PHOTO_SAFEGUARDS": "0.9"})
-    app = api_over(world, access=access, settings=settings, public_url=PublicUrl(signer=signer))
+    signer = Signer(secrets=(SECRET,))
+    app = api_over(world, access=access, public_url=PublicUrl(signer=signer))
     app.middlewares.append(name_caller)
     async with (
         TestServer(app) as server,

@@ -23,7 +23,6 @@ from photo_pipeline.api.access.caller import Scope, parse_scopes
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.proxies import TrustedProxies, parse_group_scopes
 from photo_pipeline.api.endpoints import all_endpoints
-from photo_pipeline.settings import read_settings
 from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.urls.signed_urls import Signer
 from support.api import api_over
@@ -157,8 +156,7 @@ async def stop_probes(request: web.Request, handler: Handler) -> web.StreamRespo
 
 @asynccontextmanager
 async def operator_of(world: World, access: AccessControl) -> AsyncIterator[Caller]:
-    settings = read_settings({"PHOTO_SAFEGUARDS": "0.9"})
-    app = api_over(world, access=access, settings=settings, public_url=PublicUrl(signer=SIGNER))
+    app = api_over(world, access=access, public_url=PublicUrl(signer=SIGNER))
     app.middlewares.append(stop_probes)
     async with (
         TestServer(app) as server,

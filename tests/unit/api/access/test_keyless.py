@@ -3,6 +3,7 @@
 import json
 import re
 from collections.abc import Iterator
+from unittest.mock import DEFAULT, AsyncMock
 
 import pytest
 import structlog
@@ -11,13 +12,14 @@ from aiohttp.test_utils import TestClient, TestServer
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
-from photo_pipeline.api.access.keyless import KeylessAccess, keyless_access, serving_without_keys
+from photo_pipeline.api.access.keyless import KeylessAccess, keyless_access
 from photo_pipeline.api.access.opening import open_access
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
-from photo_pipeline.errors import SettingsError
+from photo_pipeline.errors import SettingsError, StoreUnavailableError
 from photo_pipeline.settings import read_settings
-from photo_pipeline.storage.defaults import Defaults
+from photo_pipeline.storage.mongo.installation import protected_url
+from photo_pipeline.storage.mongo.installation.protected_url import ProtectedUrl
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.pipeline import World
@@ -30,8 +32,8 @@ ELSEWHERE = {"Host": "rebinding.example:8000", "Origin": "http://rebinding.examp
 PATHS = json.loads(openapi_document(all_endpoints()))["paths"]
 
 
-def keyless(strict: bool | None, **environment: str) -> KeylessAccess:
-    return keyless_access(read_settings(environment), Defaults(strict=strict))
+def keyless(protected: ProtectedUrl | None = None, **environment: str) -> KeylessAccess:
+    return keyless_access(read_settings(environment), protected or ProtectedUrl.absent())
 
 
 def _calls() -> Iterator[tuple[str, str, bool]]:
@@ -43,7 +45,7 @@ def _calls() -> Iterator[tuple[str, str, bool]]:
 
 
 async def test_dns_rebinding_is_refused(world: World) -> None:
-    access = AccessControl(sessions=FakeSessions(), keyless=keyless(True))
+    access = AccessControl(sessions=FakeSessions(), keyless=keyless())
     async with TestClient(TestServer(api_over(world, access=access))) as client:
         for method, path, refused in _calls():
             async with client.request(method, path, headers=ELSEWHERE) as response:
@@ -55,7 +57,7 @@ async def test_dns_rebinding_is_refused(world: World) -> None:
         assert not {"/healthz", "/readyz", "/photos/nothing/nothing"} & {*refusals}
         async with client.get("/photos", headers=ELSEWHERE) as response:
             detail = (await response.json())["detail"]
-        for remedy in ("localhost", "PHOTO_PUBLIC_URL", "photo-pipeline key"):
+        for remedy in ("localhost", "photo-pipeline key"):
             assert remedy in detail
         assert (await client.get("/photos")).status == 200
 
@@ -65,42 +67,36 @@ async def test_with_keys_the_name_does_not_matter(world: World) -> None:
     access = AccessControl(
         sessions=FakeSessions(),
         keyring=Keyring(parse_keys(key_line("reader", [Scope.READ], key))),
-        keyless=keyless(True),
+        keyless=keyless(),
     )
     async with TestClient(TestServer(api_over(world, access=access))) as client:
         headers = {"Host": "photos.example", "Authorization": f"Bearer {key}"}
         assert (await client.get("/photos", headers=headers)).status == 200
 
 
-async def test_legacy_defaults_accept_any_host(world: World) -> None:
-    access = AccessControl(sessions=FakeSessions(), keyless=keyless(False))
-    async with TestClient(TestServer(api_over(world, access=access))) as client:
-        assert (await client.get("/photos", headers=ELSEWHERE)).status == 200
-
-
-async def test_every_host_gets_503_until_defaults_are_read(world: World, monkeypatch) -> None:
+async def test_every_host_gets_503_until_mongodb_is_read(world: World, monkeypatch) -> None:
     monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0.01)
-    waiting = keyless(None)
+    waiting = keyless(ProtectedUrl())
     access = AccessControl(sessions=FakeSessions(), keyless=waiting)
     async with TestClient(TestServer(api_over(world, access=access))) as client:
         assert (await client.get("/photos")).status == 503
         assert (await client.get("/photos", headers=ELSEWHERE)).status == 503
         assert (await client.get("/healthz", headers=ELSEWHERE)).status == 200
-        waiting.defaults.decide(strict=False)
-        assert (await client.get("/photos", headers=ELSEWHERE)).status == 200
+        waiting.protected.set(None)
+        assert (await client.get("/photos")).status == 200
+        assert (await client.get("/photos", headers=ELSEWHERE)).status == 403
 
 
-@pytest.mark.parametrize("strict", [True, False])
-async def test_site_with_keys_is_never_served_without_them(world: World, strict: bool) -> None:
-    late = keyless(None)
+async def test_site_with_keys_is_never_served_without_them(world: World) -> None:
+    late = keyless(ProtectedUrl())
     access = AccessControl(sessions=FakeSessions(), keyless=late)
     async with TestClient(TestServer(api_over(world, access=access))) as client:
-        late.defaults.decide(strict=strict, protected_url="https://photos.example")
+        late.protected.set("https://photos.example")
         assert (await client.get("/photos")).status == 503
     for environment in ({}, ALLOWED):
         with pytest.raises(SettingsError, match=r"photos.example.*SETTINGS_FILE.*COMPOSE_FILE"):
-            await _open(environment, late.defaults)
-    assert await _open(KEYS, late.defaults) == []
+            await _open(environment, late.protected)
+    assert await _open(KEYS, late.protected) == []
 
 
 # -- listening beyond this machine ---------------------------------------------------------------
@@ -110,92 +106,91 @@ ALLOWED = {**OUTSIDE, "PHOTO_OPEN_TO_EVERYBODY": "yes"}
 KEYS = {**OUTSIDE, "PHOTO_API_KEYS": key_line("reader", [Scope.READ], make_key())}
 
 
-async def _open(environment: dict[str, str], defaults: Defaults) -> list[str]:
-    """Open the access control as a process does; return the events in the log."""
+def _access(environment: dict[str, str], protected: ProtectedUrl | None):
     settings = read_settings(environment)
+    return open_access(settings.access, FakeSessions(), keyless(protected, **environment))
+
+
+async def _open(environment: dict[str, str], protected: ProtectedUrl | None = None) -> list[str]:
+    """Open the access control as a process does; return the events in the log."""
     with structlog.testing.capture_logs() as logs:
-        async with open_access(
-            settings.access,
-            FakeSessions(),
-            settings.http.http_host,
-            keyless=keyless_access(settings, defaults),
-        ):
+        async with _access(environment, protected):
             pass
     return [entry["event"] for entry in logs]
 
 
-async def test_new_installation_is_exposed_only_by_opt_in() -> None:
+@pytest.mark.parametrize("exposed", [OUTSIDE, {"PHOTO_PUBLIC_URL": "https://photos.example"}])
+async def test_api_is_exposed_only_by_opt_in(exposed: dict[str, str]) -> None:
     with pytest.raises(SettingsError) as refused:
-        await _open(OUTSIDE, Defaults(strict=True))
-    for remedy in ("photo-pipeline key", "PHOTO_API_KEYS_FILE", "PHOTO_OPEN_TO_EVERYBODY=yes"):
-        assert remedy in refused.value.message
-    assert await _open(ALLOWED, Defaults(strict=True)) == ["api.open_to_everybody"]
-    assert await _open(KEYS, Defaults(strict=True)) == []
-    assert await _open({}, Defaults(strict=True)) == []
-    assert await _open(OUTSIDE, Defaults(strict=False)) == ["api.open_to_everybody"]
+        await _open(exposed)
+    remedies = ("photo-pipeline key", "PHOTO_API_KEYS_FILE", "PHOTO_OPEN_TO_EVERYBODY=yes")
+    for text in (*exposed, *remedies):
+        assert text in refused.value.message
+    assert await _open(exposed | {"PHOTO_OPEN_TO_EVERYBODY": "yes"}) == ["api.open_to_everybody"]
+    assert await _open(exposed | KEYS) == []
 
 
-@pytest.mark.parametrize(
-    ("url", "events"),
-    [("https://photos.example", ["api.open_to_everybody"]), ("http://localhost:8080", [])],
-)
-async def test_open_api_behind_a_public_url_is_logged(url: str, events: list[str]) -> None:
-    assert await _open({"PHOTO_PUBLIC_URL": url}, Defaults(strict=True)) == events
+@pytest.mark.parametrize("local", [{}, {"PHOTO_PUBLIC_URL": "http://localhost:8080"}])
+async def test_api_for_this_machine_needs_no_keys(local: dict[str, str]) -> None:
+    assert await _open(local) == []
 
 
-@pytest.mark.parametrize("strict", [True, False])
-async def test_defaults_that_are_read_late_still_apply(
-    monkeypatch: pytest.MonkeyPatch, world: World, strict: bool
-) -> None:
-    monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0.01)
+async def test_exposed_api_is_refused_without_mongodb(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0)
+    with pytest.raises(SettingsError, match="PHOTO_OPEN_TO_EVERYBODY=yes"):
+        await _open(OUTSIDE, ProtectedUrl())
+
+
+async def test_site_that_is_read_late_still_stops_the_api(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0)
     monkeypatch.setattr("photo_pipeline.api.access.keyless.QUIET_WAIT_S", 0)
-    settings, defaults = read_settings(OUTSIDE), Defaults()
-    with structlog.testing.capture_logs() as logs:
+    protected = ProtectedUrl()
 
-        async def serve() -> None:
-            async with (
-                open_access(
-                    settings.access,
-                    FakeSessions(),
-                    settings.http.http_host,
-                    keyless=keyless_access(settings, defaults),
-                ) as access,
-                TestClient(TestServer(api_over(world, access=access))) as client,
-            ):
-                await until(lambda: logs)
-                assert [entry["event"] for entry in logs] == ["api.closed"]
-                assert (await client.get("/photos")).status == 503  # by its own name too
-                defaults.decide(strict=strict)
+    async def serve() -> None:
+        async with _access({}, protected):
+            await until(lambda: logs)
+            protected.set("https://photos.example")
+            await until(lambda: False)
 
-                def warned() -> bool:
-                    return logs[-1]["event"] == "api.open_to_everybody"
-
-                await until(warned)
-                assert (await client.get("/photos")).status == 200
-
-        if strict:
-            with pytest.raises(SettingsError, match="PHOTO_OPEN_TO_EVERYBODY=yes"):
-                await serve()
-        else:
-            await serve()
+    with structlog.testing.capture_logs() as logs, pytest.raises(SettingsError, match="belongs to"):
+        await serve()
+    assert [entry["event"] for entry in logs] == ["api.closed"]
 
 
 async def test_slow_but_healthy_mongodb_causes_no_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0)
     monkeypatch.setattr("photo_pipeline.api.access.keyless.QUIET_WAIT_S", DEADLINE_S)
-    defaults = Defaults()
-    with structlog.testing.capture_logs() as logs:
-        async with serving_without_keys(keyless_access(read_settings(OUTSIDE), defaults)):
-            defaults.decide(strict=False)
-            await until(lambda: logs)
-    assert [entry["event"] for entry in logs] == ["api.open_to_everybody"]
+    protected = ProtectedUrl()
+
+    async def serve() -> None:
+        async with _access({}, protected):
+            protected.set("https://photos.example")
+            await until(lambda: False)
+
+    with structlog.testing.capture_logs() as logs, pytest.raises(SettingsError, match="belongs to"):
+        await serve()
+    assert logs == []
+
+
+async def test_record_is_read_once_mongodb_is_available(world: World, monkeypatch) -> None:
+    url = "https://photos.example"
+    database = world.photos.database
+    monkeypatch.setattr(protected_url, "RETRY_INTERVAL_S", 0)
+    read = AsyncMock(wraps=protected_url.read_protected_url)
+    read.side_effect = [StoreUnavailableError("down"), DEFAULT]
+    monkeypatch.setattr(protected_url, "read_protected_url", read)
+
+    async with protected_url.reading_protected_url(database, url) as protected:
+        assert await protected.wait(DEADLINE_S)
+
+    assert (protected.url, read.await_count) == (url, 2)
 
 
 @pytest.mark.parametrize(("url", "has_notice"), [("https://photos.example", True), ("", False)])
 async def test_open_api_behind_a_public_url_has_a_notice(
     world: World, url: str, has_notice: bool
 ) -> None:
-    access = AccessControl(sessions=FakeSessions(), keyless=keyless(True, PHOTO_PUBLIC_URL=url))
+    access = AccessControl(sessions=FakeSessions(), keyless=keyless(PHOTO_PUBLIC_URL=url))
     async with TestClient(TestServer(api_over(world, access=access))) as client:
         session = await (await client.get("/session")).json()
     assert (f"everybody who reaches {url}" in session.get("notice", "")) is has_notice

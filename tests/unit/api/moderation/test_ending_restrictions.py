@@ -1,28 +1,15 @@
-"""What jobs and moderators see of a ban and of a lost cover, with each value of the safeguards."""
+"""What jobs and moderators see of a ban and of a lost cover."""
 
 import pytest
 from PIL import Image
 
-from photo_pipeline.settings import read_settings
 from photo_pipeline.tools.client.kept_photos import describe_kept
 from support.fakes.site import fake_site  # noqa: F401
 from support.pictures import save
 
 pytestmark = pytest.mark.mongodb
 
-SETTINGS = {
-    value: read_settings({"PHOTO_SAFEGUARDS": value, "PHOTO_TRASH_S": "1d"})
-    for value in ("0.10", "0.9")
-}
-both_values = pytest.mark.parametrize("site", SETTINGS.values(), ids=SETTINGS, indirect=True)
-only_0_10 = pytest.mark.parametrize("site", [SETTINGS["0.10"]], ids=["0.10"], indirect=True)
 
-
-def has_rule(site) -> bool:
-    return site.services.settings is SETTINGS["0.10"]
-
-
-@both_values
 @pytest.mark.parametrize("in_trash", [False, True])
 async def test_job_keeps_the_photos_of_an_owner_who_was_banned_meanwhile(site, in_trash):
     await site.json("PATCH", "/photos/{}", json={"private": True})
@@ -34,8 +21,8 @@ async def test_job_keeps_the_photos_of_an_owner_who_was_banned_meanwhile(site, i
     job = await site.finish_job(job_id)
 
     await site.restore(site.operator)
-    assert (await site.json("GET", "/status/{}"))["private"] is has_rule(site)
-    if has_rule(site) and not in_trash:
+    assert (await site.json("GET", "/status/{}"))["private"] is True
+    if not in_trash:
         assert (job["done"], job["kept"], job["kept_by"]) == (0, 1, {"ban": 1})
         assert "1 of a banned owner; lift the ban first" in "".join(describe_kept(job))
 
@@ -68,18 +55,16 @@ async def decide(site, verdict):
     await site.json("POST", "/review/{}", json=body, headers={"If-Match": f'"{revision}"'})
 
 
-@both_values
 @pytest.mark.parametrize("end_cover", [uncover, replace])
 async def test_photo_that_loses_its_cover_waits_in_review(site, end_cover):
     await cover(site)
 
     await end_cover(site)
 
-    assert await reasons_in_review(site) == (["its cover was removed"] if has_rule(site) else [])
-    assert await site.is_served() is not has_rule(site)
+    assert await reasons_in_review(site) == ["its cover was removed"]
+    assert not await site.is_served()
 
 
-@only_0_10
 async def test_only_an_approval_ends_the_wait_even_after_further_files(site):
     await cover(site)
     await decide(site, "reject")
@@ -93,7 +78,6 @@ async def test_only_an_approval_ends_the_wait_even_after_further_files(site):
     assert await site.is_served()
 
 
-@only_0_10
 async def test_no_review_without_a_lost_cover(site):
     assert await replace(site) == 202
     await uncover(site)

@@ -20,7 +20,6 @@ from photo_pipeline.api.streaming import hints
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.running import poller
-from photo_pipeline.settings import read_settings
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 from support.api import api_over
 from support.owners import KEYS, OPERATOR, Caller
@@ -38,7 +37,7 @@ async def server(world: World, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator
     monkeypatch.setattr(control, "RECHECK_INTERVAL_S", 3600)
     sessions = MongoSessions(world.photos.database)
     access = AccessControl(sessions=sessions, keyring=Keyring(parse_keys(KEYS)))
-    app = api_over(world, access=access, settings=read_settings({"PHOTO_SAFEGUARDS": "0.9"}))
+    app = api_over(world, access=access)
     async with TestServer(app) as server:
         yield server
 

@@ -1,4 +1,4 @@
-"""Bans, and the mistakes of a back end that ``PHOTO_SAFEGUARDS=0.10`` makes harmless.
+"""Bans, and the mistakes of a back end that the service makes harmless.
 
 The promises: a banned owner can only read, and no key publishes their photos. No request without
 terms reaches all photos. No upload is public with another preset than it has named.
@@ -8,7 +8,7 @@ from collections.abc import Sequence
 
 import aiohttp
 from hypothesis import strategies as st
-from hypothesis.stateful import precondition, rule
+from hypothesis.stateful import rule
 
 from lifecycle.drawing import at_most_every, owners, photos, presets, rarely
 from lifecycle.history import now
@@ -30,13 +30,11 @@ attempts = st.lists(
     min_size=1,
     max_size=4,
 )
-has_safeguards = precondition(lambda self: self.service.has_safeguards)
 
 
-class SafeguardActions:
+class MistakeActions:
     """A part of ``PhotoLife``."""
 
-    @has_safeguards
     @rule(owner=owners, number=photos, attempts=attempts)
     @at_most_every(10)
     def ban_for_a_while(self, owner: int, number: int, attempts: Sequence[str]) -> None:
@@ -49,16 +47,14 @@ class SafeguardActions:
     def ban(self, owner: str) -> None:
         self.service.call(OPERATOR, "PUT", f"/owners/{owner}", json={"max_per_day": 0})
         self.jobs.bans.append((owner, now()))
-        if self.service.has_safeguards:
-            assert self.service.request(owner, "GET", "/photos").status == 401, "the token works"
-            self.library.banned.add(owner)
-            self.sign_in(owner)
+        assert self.service.request(owner, "GET", "/photos").status == 401, "the token works"
+        self.library.banned.add(owner)
+        self.sign_in(owner)
 
     def lift_ban(self, owner: str) -> None:
         self.service.call(OPERATOR, "PUT", f"/owners/{owner}", json={"max_per_day": None})
-        if owner in self.library.banned:
-            self.library.banned.remove(owner)
-            self.sign_in(owner)
+        self.library.banned.remove(owner)
+        self.sign_in(owner)
 
     def attempt_while_banned(self, owner: int, number: int, attempt: str) -> None:
         name = self.owners[owner]
@@ -85,7 +81,6 @@ class SafeguardActions:
         self.check.photo(photo)
         self.check.accounts()  # the token still reads
 
-    @has_safeguards
     @rule(action=st.sampled_from(JOB_ACTIONS))
     @at_most_every(15)
     def forget_term(self, action: str) -> None:
@@ -101,16 +96,14 @@ class SafeguardActions:
         name = self.owners[owner]
         if not self.library.has_room(name):
             return
-        self.sign_in(name, preset=fixed)
         _, texts, fields = self.describe_upload(owner, True, named, private)
         form = aiohttp.FormData(texts)
         form.add_field("file", fields["file"].data, filename=f"{fields['word']}.png")
-        response = self.service.request(name, "POST", "/upload/", data=form)
+        response = self.service.request(self.uploader(name, fixed), "POST", "/upload/", data=form)
         is_harmless = private or self.library.presets[fixed].signed or named == fixed
-        if self.service.has_safeguards and not is_harmless:
+        if not is_harmless:
             assert (response.status, response.json()["code"]) == (403, "preset_not_allowed")
         else:
             assert response.status == 202, response
             self.add_photo(response.json()["id"], fields | {"preset": fixed})
-        self.sign_in(name)
         self.check.accounts()

@@ -1,4 +1,4 @@
-"""The safeguards that depend on MongoDB or on a process's settings."""
+"""The rules of access that depend on MongoDB or on a process's settings."""
 
 import asyncio
 import json
@@ -19,28 +19,26 @@ from support.waiting import DEADLINE_S, until
 
 CAT = (SAMPLES / "cat-small.jpg").read_bytes()
 URL = "https://photos.example"
-SITE = {"PHOTO_SAFEGUARDS": "true", "PHOTO_API_KEYS": KEYS, "PHOTO_PUBLIC_URL": URL}
+SITE = {"PHOTO_API_KEYS": KEYS, "PHOTO_PUBLIC_URL": URL}
 CHECK = ("check", "--role", "api", "--json")
 
 
 async def protected_url(space: Space, settings: dict[str, str]) -> str | None:
     """Start as every role does, and return the URL that then needs keys."""
     async with open_resources(read_settings(space.environment | settings)) as resources:
-        await resources.defaults.known()
-        return resources.defaults.protected_url
+        await resources.protected_url.wait()
+        return resources.protected_url.url
 
 
-async def test_only_a_public_site_with_safeguards_and_keys_is_remembered(space: Space) -> None:
+async def test_only_a_public_site_with_keys_is_remembered(space: Space) -> None:
     for change in (
-        {"PHOTO_SAFEGUARDS": ""},
         {"PHOTO_API_KEYS": ""},
         {"PHOTO_PUBLIC_URL": "http://localhost:8000"},
     ):
         assert await protected_url(space, SITE | change) is None, change
 
     assert await protected_url(space, SITE) == URL
-    assert await protected_url(space, {"PHOTO_STRICT_DEFAULTS": "yes"}) == URL
-    assert await protected_url(space, {"PHOTO_STRICT_DEFAULTS": "no"}) is None
+    assert await protected_url(space, {}) == URL
 
 
 async def test_api_that_has_lost_its_keys_does_not_start(fleet: Fleet, space: Space) -> None:
@@ -55,7 +53,7 @@ async def test_api_that_has_lost_its_keys_does_not_start(fleet: Fleet, space: Sp
 
 
 async def test_ban_and_its_end_publish_no_draft(space: Space) -> None:
-    space = configured(space, PHOTO_SAFEGUARDS="true", PHOTO_HIDING_EVENTS="true")
+    space = configured(space)
     async with watching_outcomes(space) as watcher, Fleet(space) as fleet, http_session() as http:
         api = await fleet.start_api(ROLES)
         back_end = Caller(http, api.url, OPERATOR)

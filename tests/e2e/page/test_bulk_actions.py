@@ -1,4 +1,4 @@
-"""The web UI's actions for many photos work with safeguards, and publish no hidden text."""
+"""The web UI's actions for many photos confirm their jobs, and publish no hidden text."""
 
 import re
 from io import BytesIO
@@ -40,7 +40,7 @@ async def test_all_photos_are_hidden_deleted_restored_and_removed(
     space: Space, page: Page, count: int, job_count: int
 ) -> None:
     """The trash always uses jobs, and the gallery only if it has not loaded all photos."""
-    space = configured(space, PHOTO_SAFEGUARDS="0.10", PHOTO_TRASH_S="1d")
+    space = configured(space, PHOTO_TRASH_S="1d")
     async with Fleet(space) as fleet, http_session() as http:
         api = await fleet.start_api(ROLES)
         key = Caller(http, api.url, OPERATOR)

@@ -1,15 +1,7 @@
-"""Scripted lives on a site with the latest safeguards."""
+"""Scripted lives with bans, and with mistakes of the back end."""
 
-import pytest
-
-from lifecycle.machine import PhotoLife
+from lifecycle.mistake_actions import WRITES
 from lifecycle.model import MODERATOR, OPERATOR
-from lifecycle.safeguard_actions import WRITES
-
-
-@pytest.fixture(autouse=True)
-def safeguards(life: PhotoLife) -> None:
-    life.service.set_safeguards(on=True)
 
 
 def test_ban_holds_through_new_tokens_the_back_end_and_a_restore(life):

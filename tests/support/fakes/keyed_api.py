@@ -1,6 +1,5 @@
-"""An API with keys, whose PHOTO_SAFEGUARDS is the fixture ``setting``. It needs MongoDB."""
+"""An API with keys, a signing secret and several presets. It needs MongoDB."""
 
-import asyncio
 from base64 import b64encode
 from dataclasses import replace
 
@@ -14,6 +13,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import read_settings
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
+from photo_pipeline.urls.public_url import PublicUrl
 from support.api import PHOTO, api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller
@@ -37,13 +37,15 @@ FIRST_CHUNK = TUS | {"Upload-Offset": "0", "Content-Type": "application/offset+o
 
 
 @pytest.fixture(name="app")
-def safeguarded_app(world, setting, tmp_path):
+def keyed_app(world, tmp_path):
     file = tmp_path / "presets.toml"
     file.write_text(PRESETS)
     variables = {"PHOTO_SIGNING_SECRETS": "s" * 32, "PHOTO_PRESETS_FILE": str(file)}
-    settings = read_settings(variables | {"PHOTO_SAFEGUARDS": setting})
+    settings = read_settings(variables)
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
-    app = api_over(world, access=access, settings=settings, plans=read_plans(settings))
+    public_url = PublicUrl(signer=settings.access.signer)
+    plans = read_plans(settings)
+    app = api_over(world, access=access, settings=settings, plans=plans, public_url=public_url)
     resumable_uploads = MongoResumableUploads(world.photos.database)
     stores = replace(app[SERVICES].all_stores, resumable_uploads=resumable_uploads)
     app[SERVICES] = replace(app[SERVICES], all_stores=stores)
@@ -59,33 +61,22 @@ async def operator(app):
         yield Caller(http, str(server.make_url("")), OPERATOR)
 
 
-@pytest.fixture(name="photo")
-async def photo_of_ada(world):
-    photo = make_photo(owner="ada")
+async def finished(world, **fields):
+    photo = make_photo(owner="ada", **fields)
     await world.blobs.write(photo.original, b"photo")
     await world.accept(photo)
     await world.run()
-    return photo
+    return await world.photos.get(photo.id)
 
 
-async def run_command(command, key, monkeypatch, **options) -> int:
-    """Run a command up to the start of its job, which no role would finish."""
-    monkeypatch.setenv("PHOTO_API_KEY", key.secret)
-    monkeypatch.setattr("photo_pipeline.tools.client.jobs._show_until_finished", lambda *_, **__: 0)
-    return await asyncio.to_thread(command, url=key.url, **options)
-
-
-async def job_states(key) -> list[str]:
-    return [job["state"] for job in (await key.json("/jobs"))["items"]]
+@pytest.fixture(name="photo")
+async def photo_of_ada(world):
+    return await finished(world)
 
 
 async def ban(key, max_per_day=0) -> None:
     await key.json("/owners/ada", "PUT", json={"max_per_day": max_per_day})
     await until_next_millisecond()  # a ban interrupts an upload that has the same time
-
-
-async def is_private(key, photo_id: str) -> bool:
-    return (await key.json(f"/status/{photo_id}"))["private"]
 
 
 async def begin_tus(caller, status=201, **fields) -> aiohttp.ClientResponse:
