@@ -486,7 +486,8 @@ class Checks:
             text = f"{place} {content.decode(errors='replace')}"
             is_picture = content.startswith(b"\x89PNG") or place.endswith((".webp", ".jpg"))
             for photo in gone:
-                in_reach = photo.word in self.erased_at or not place.startswith("archive/")
+                is_erased = photo.word in self.erased_at or photo.erased_by_owner
+                in_reach = is_erased or not place.startswith("archive/")
                 assert not (is_picture and in_reach and photo.id in place), f"{place} remains"
                 is_record = place.endswith(f"{photo.id}/{UPLOAD_RECORD}")
                 assert not is_record, f"{place} remains"

@@ -258,6 +258,18 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
             self.add_photo(response.json()["id"], fields)
         self.check.accounts()
 
+    def may_upload(self, owner: str, finishing: Upload | None = None) -> bool:
+        self.empty_expired(owner)
+        library = self.library
+        return library.has_room(owner, finishing) and library.trash_leaves_room(owner, 1, finishing)
+
+    def empty_expired(self, owner: str) -> None:
+        """Let ``reconcile`` remove the expired deletions of *owner*, which count until then."""
+        if owner in self.library.unemptied:
+            self.library.unemptied.remove(owner)
+            self.resume("reconcile")
+            self.settle()
+
     def describe_upload(
         self, owner: int, with_token: bool, preset: str, private: bool
     ) -> tuple[str, dict[str, str], dict[str, Any]]:
@@ -418,9 +430,11 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
     @rule(number=photos)
     @at_most_every(10)
     def erase_with_token(self, number: int) -> None:
-        """Erase what the owner supplied. The moderator's records and the archive stay."""
-        self.resume("reconcile")
-        photo = self.pick(number, may_run=True)
+        self.resume("archive", "reconcile")
+        self.send_token_erasure(self.pick(number, may_run=True))
+
+    def send_token_erasure(self, photo: Photo) -> None:
+        """Erase what the owner supplied, also in the archive. The moderator's records stay."""
         if photo.owner not in self.owners or photo.erased:
             return
 
@@ -432,6 +446,7 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
         deleted = self.service.call(photo.owner, "DELETE", f"/photos/{photo.id}?erase=true")
         photo.erase(by_owner=True)
         self.follow_erasure(deleted["job"], [])
+        self.settle()
         self.check.photo(photo)
         self.check.blocklist()
         assert has_reason() == had_reason, "the owner has erased the moderator's reason"
@@ -494,10 +509,7 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
         caller = self.name_caller(caller, photo)
         if self.send(caller, "DELETE", "/photos/{}", photo):
             self.expect_deletions([photo])
-            for oldest in self.library.delete(photo, caller, trash=self.service.has_trash):
-                oldest.trashed = False
-                self.check.photo(oldest)
-                self.service.expire_trash(oldest.id)  # a backup may keep it until its date
+            self.library.delete(photo, caller, trash=self.service.has_trash)
         self.check.photo(photo)
         self.check.accounts()
         self.settle()
@@ -544,8 +556,28 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
     def end_time_in_trash(self, photo: Photo) -> None:
         self.service.expire_trash(photo.id)
         photo.trashed = False
+        if photo.owner_may_restore and "reconcile" in self.service.paused:
+            self.library.unemptied.add(photo.owner)
         self.send_undeletion(photo, BACK_END)
         self.settle()
+
+    @precondition(lambda self: self.service.has_trash)
+    @rule(owner=owners)
+    @at_most_every(60)
+    def fill_trash(self, owner: int) -> None:
+        """Upload and delete with a token, until an upload is refused."""
+        name = self.owners[owner]
+        while self.may_upload(name) and name not in self.library.banned:
+            self.upload(owner, with_token=True, preset="public")
+            self.send_deletion(self.library.photos[-1], "owner")
+        self.upload(owner, with_token=True, preset="public")
+
+    @has_trash
+    @rule(number=photos)
+    @at_most_every(15)
+    def empty_with_token(self, number: int) -> None:
+        self.resume("archive", "reconcile")
+        self.send_token_erasure(self.pick_trashed(number))
 
     @rule()
     @at_most_every(25)
@@ -593,13 +625,13 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
     def continue_upload(self, number: int, finishes: bool) -> None:
         upload = self.pick_upload(number)
         end = len(upload.data) if finishes else (upload.offset + len(upload.data)) // 2
+        # A restore can undo a transfer, and so leave the owner no room.
+        refused = finishes and not self.may_upload(upload.owner, finishing=upload)
         response = self.append(upload.holder, upload, end)
         if response.status == 409 and upload.restored:  # backups omit the bytes
             upload.offset = 0
             self.check.upload(upload)
             response = self.append(upload.holder, upload, end)
-        # A restore can undo a transfer, and so leave the owner no room.
-        refused = finishes and not self.library.has_room(upload.owner, finishing=upload)
         assert response.status == (403 if refused else 204), f"{response}; {upload}"
         if finishes and not refused:
             if upload.holder in self.fixed:  # the token of the last byte decides

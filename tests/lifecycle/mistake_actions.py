@@ -94,7 +94,7 @@ class MistakeActions:
     def name_other_preset(self, owner: int, fixed: str, named: str, private: bool = False) -> None:
         """Upload with a token that has the preset *fixed*, and ask for the preset *named*."""
         name = self.owners[owner]
-        if not self.library.has_room(name):
+        if not self.may_upload(name):
             return
         _, texts, fields = self.describe_upload(owner, True, named, private)
         form = aiohttp.FormData(texts)

@@ -128,6 +128,7 @@ class Photo:
     closed: frozenset[Reports] = frozenset({()})  # by the last decision; a restore adds doubt
     without_hold: frozenset[str | None] = frozenset()  # its possible verdicts without those reports
     evidence: File | None = None  # the file that a moderator believes to be preserved
+    was_preserved: bool = False
     deletions: History = field(default_factory=History)
     deleted_at: int = field(default=0, compare=False)  # when it has entered the trash
     undeletions: int = field(default=0, compare=False)
@@ -137,6 +138,7 @@ class Photo:
     trashed: bool = False  # it is deleted, and can be restored
     owner_may_restore: bool = False
     erased: bool = False  # while it is preserved, the erasure waits
+    erased_by_owner: bool = False
     running: bool = False  # its run waits for detection; the other fields describe its outcome
     deferred: bool = False  # it waits for its owner's turn, or in an import; it is ``running`` too
     imported: bool = field(default=False, compare=False)
@@ -572,7 +574,7 @@ class Photo:
 
     def preserve(self) -> None:
         """Keep the file that the moderator saw. No owner takes evidence out of the trash."""
-        self.evidence = self.seen_file
+        self.evidence, self.was_preserved = self.seen_file, True
         if self.trashed:
             self.owner_may_restore = False
 
@@ -659,6 +661,7 @@ class Photo:
         self.delete(Request(OWNER if by_owner else KEY, now()), trash=False)
         self.trashed = False
         self.erased |= not by_owner
+        self.erased_by_owner |= by_owner
 
     def undelete(self) -> None:
         self.change_deletions(self.deletions.revoked(KEY))
@@ -834,6 +837,7 @@ class Library:
     backup_has_other_presets: bool = False
     files: int = 0
     takes_turns: bool = False
+    unemptied: set[str | None] = field(default_factory=set)  # owners with expired, stored deletions
     banned: set[str] = field(default_factory=set)  # owners
     erased_owners: set[str] = field(default_factory=set)
     erased_since_backup: set[str] = field(default_factory=set)  # also the owners who returned
@@ -876,14 +880,14 @@ class Library:
     def copies_of(self, photo: Photo) -> list[Photo]:
         return [each for each in self.restorable if each.file == photo.file and each is not photo]
 
-    def delete(self, photo: Photo, by: str, *, trash: bool) -> list[Photo]:
-        """Delete *photo*, and return the photos for which its owner's trash has no more room."""
+    def delete(self, photo: Photo, by: str, *, trash: bool) -> None:
         party = OWNER if by == photo.owner else KEY
         photo.delete(Request(party, now()), trash=trash)
-        if not (by == photo.owner and photo.trashed):
-            return []
-        own = [each for each in self.trash if each.owner == photo.owner and each.owner_may_restore]
-        return own[:-MAX_PHOTOS]
+
+    def own_trash(self, owner: str) -> list[Photo]:
+        """Return the deletions of *owner* that limit uploads. Preserved photos never do."""
+        own = [each for each in self.trash if each.owner == owner and each.owner_may_restore]
+        return [each for each in own if not each.was_preserved]
 
     def owned_by(self, owner: str) -> list[Photo]:
         return [photo for photo in self.living if photo.owner == owner]
@@ -902,6 +906,11 @@ class Library:
 
     def has_room(self, owner: str, finishing: Upload | None = None) -> bool:
         return self.used_by(owner, finishing) < MAX_PHOTOS
+
+    def trash_leaves_room(self, owner: str, photos: int, finishing: Upload | None = None) -> bool:
+        """Return whether more *photos*, the owner's photos and the trash fit twice the quota."""
+        stored = self.used_by(owner, finishing) + len(self.own_trash(owner))
+        return stored + photos <= 2 * MAX_PHOTOS
 
     def add(self, *, preset: str, hidden_by: str | None, **fields: Any) -> Photo:
         rules = self.presets[preset]

@@ -70,7 +70,6 @@ FIRST_PAUSE_S, MAX_PAUSE_S = 0.01, 0.2
 MAX_SKIPPED_S = 3.0  # see ``wait_for_next_run``; longer intervals stay as they are
 WORKERS = ("resize", "inspect", "watermark", "detect")
 OTHER_ROLES = ("api", "notify", "archive", "reconcile")
-TRASH_S = 86_400
 
 CONSTANTS = {
     "api.endpoints.pictures.sizing:_REPEAT_AFTER_S": (0.2,) * 300,
@@ -143,7 +142,6 @@ class Service:
             "PHOTO_PRESETS_FILE": str(self._presets_file),
             "PHOTO_PURGE_URLS": f"{outside}/purge",
             "PHOTO_PURGE_BATCH": "100",
-            "PHOTO_SIGNING_SECRETS": "a-secret-for-signed-urls",
             "PHOTO_STORAGE_RESERVE_BYTES": "0",
             "PHOTO_SUBSCRIBERS": "notify,archive",
             "PHOTO_UNDERSTANDING": "off",
@@ -156,16 +154,17 @@ class Service:
 
     @property
     def _settings(self) -> Settings:
-        trash_s = TRASH_S if self.has_trash else 0
-        return read_settings(self._variables | {"PHOTO_TRASH_S": str(trash_s)})
+        trash_s = "" if self.has_trash else "0"  # an empty variable gives the default
+        return read_settings(self._variables | {"PHOTO_TRASH_S": trash_s})
 
     # Roles
 
     async def _start(self, *roles: str) -> None:
         async def start(role: str) -> None:
-            max_queued = MAX_QUEUED if self._defers or role == "reconcile" else 0
-            http = self._settings.http.model_copy(update={"owner_max_queued": max_queued})
-            settings = replace(self._settings, http=http)
+            settings = self._settings
+            if self._defers or role == "reconcile":  # no owner's quota reaches the default
+                http = settings.http.model_copy(update={"owner_max_queued": MAX_QUEUED})
+                settings = replace(settings, http=http)
             if url := await self._roles[role].enter_async_context(_roles([role], settings)):
                 self._url = url
 

@@ -312,17 +312,23 @@ def test_the_trash_keeps_takedowns_across_a_restore(life):
     life.finish()
 
 
-def test_an_owners_trash_is_limited_and_expires(life):
-    for _ in range(MAX_PHOTOS):
-        life.upload(owner=0, with_token=True, preset="public")
-        life.delete(number=2, caller="owner")
+def test_an_owners_trash_limits_uploads_and_expires(life):
+    library = life.library
+    life.fill_trash(owner=0)
     life.delete(number=0, caller="owner")
-    assert [photo.gone for photo in life.library.deletions] == [True, False, False, False]
-    life.expire(number=0)
-    life.delete_again(number=0, caller=BACK_END)
+    assert len(library.trash) == 2 * MAX_PHOTOS
+    for make_room in (
+        lambda: life.expire(number=0),
+        lambda: life.delete_again(number=0, caller=BACK_END),
+        lambda: life.empty_with_token(number=1),
+    ):
+        uploaded = len(library.photos)
+        make_room()
+        life.fill_trash(owner=0)
+        assert len(library.photos) == uploaded + 1
     life.undelete(number=0, caller="owner")
     life.undelete(number=1, caller="owner")
-    assert len(life.library.trash) == 1
+    assert len(library.trash) == 2 * MAX_PHOTOS
 
 
 def test_a_restored_photo_continues_its_replacement(life):

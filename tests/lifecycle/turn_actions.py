@@ -142,6 +142,9 @@ class TurnActions:
             if not owned:
                 return False
             self.send_deletion(owned[0], BACK_END)
+        self.empty_expired(owner)
+        while not self.library.trash_leaves_room(owner, photos):
+            self.send_deletion(self.library.own_trash(owner)[0], BACK_END)
         return True
 
     def send_while_deferred(self, photo: Photo, request: str) -> None:
