@@ -4,6 +4,7 @@ tests:
   - name: a nightly backup runs for an hour and fails, and one by hand succeeds
     interval: 5m
     input_series:
+      - {series: 'kube_cronjob_info{namespace="photos", cronjob="photo-backup", schedule="17 3 * * *"}', values: 1x60}
       - {series: 'kube_cronjob_created{namespace="photos", cronjob="photo-backup"}', values: 0x60}
       - {series: 'kube_cronjob_status_last_schedule_time{namespace="photos", cronjob="photo-backup"}', values: _x2 600x58}
       - {series: 'kube_cronjob_status_active{namespace="photos", cronjob="photo-backup"}', values: 0x1 1x11 0x46}
@@ -22,7 +23,46 @@ tests:
   - name: the CronJob of a restored site stays suspended
     interval: 5m
     input_series:
+      - {series: 'kube_cronjob_info{namespace="photos", cronjob="photo-backup", schedule="17 3 * * *"}', values: 1x600}
       - {series: 'kube_cronjob_created{namespace="photos", cronjob="photo-backup"}', values: 0x600}
+      - {series: 'kube_cronjob_status_active{namespace="photos", cronjob="photo-backup"}', values: 0x600}
+    alert_rule_test:
+      - {eval_time: 47h, alertname: PhotoBackupFails, exp_alerts: []}
+      - eval_time: 49h
+        alertname: PhotoBackupFails
+        exp_alerts:
+          - {exp_labels: {namespace: photos, severity: warning}, exp_annotations: *backup}
+  - name: without the series _created, the first backup fails, and one by hand succeeds
+    interval: 5m
+    input_series:
+      - {series: 'kube_cronjob_info{namespace="photos", cronjob="photo-backup", schedule="17 3 * * *"}', values: 1x60}
+      - {series: 'kube_cronjob_status_last_schedule_time{namespace="photos", cronjob="photo-backup"}', values: _x2 600x58}
+      - {series: 'kube_cronjob_status_active{namespace="photos", cronjob="photo-backup"}', values: 0x1 1x11 0x46}
+      - {series: 'kube_cronjob_status_last_successful_time{namespace="photos", cronjob="photo-backup"}', values: _x36 10800x24}
+    alert_rule_test:
+      - {eval_time: 60m, alertname: PhotoBackupFails, exp_alerts: []}
+      - eval_time: 120m
+        alertname: PhotoBackupFails
+        exp_alerts:
+          - {exp_labels: {namespace: photos, severity: warning}, exp_annotations: *backup}
+      - {eval_time: 200m, alertname: PhotoBackupFails, exp_alerts: []}
+  - name: without the series _created, a backup succeeds, and the next one fails
+    interval: 5m
+    input_series:
+      - {series: 'kube_cronjob_info{namespace="photos", cronjob="photo-backup", schedule="17 3 * * *"}', values: 1x60}
+      - {series: 'kube_cronjob_status_last_schedule_time{namespace="photos", cronjob="photo-backup"}', values: 0x23 7200x36}
+      - {series: 'kube_cronjob_status_active{namespace="photos", cronjob="photo-backup"}', values: 0x23 1x2 0x33}
+      - {series: 'kube_cronjob_status_last_successful_time{namespace="photos", cronjob="photo-backup"}', values: 300x60}
+    alert_rule_test:
+      - {eval_time: 110m, alertname: PhotoBackupFails, exp_alerts: []}
+      - eval_time: 180m
+        alertname: PhotoBackupFails
+        exp_alerts:
+          - {exp_labels: {namespace: photos, severity: warning}, exp_annotations: *backup}
+  - name: without the series _created, the CronJob stays suspended
+    interval: 5m
+    input_series:
+      - {series: 'kube_cronjob_info{namespace="photos", cronjob="photo-backup", schedule="17 3 * * *"}', values: 1x600}
       - {series: 'kube_cronjob_status_active{namespace="photos", cronjob="photo-backup"}', values: 0x600}
     alert_rule_test:
       - {eval_time: 47h, alertname: PhotoBackupFails, exp_alerts: []}

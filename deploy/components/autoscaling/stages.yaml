@@ -4,6 +4,8 @@ apiVersion: keda.sh/v1alpha1
 kind: TriggerAuthentication
 metadata:
   name: rabbitmq
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   secretTargetRef:
     - {parameter: host, name: photo-pipeline, key: keda-amqp-url}
@@ -12,6 +14,8 @@ apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:
   name: resize
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   scaleTargetRef: {name: resize}
   minReplicaCount: 3
@@ -37,6 +41,8 @@ apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:
   name: watermark
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   scaleTargetRef: {name: watermark}
   minReplicaCount: 2
@@ -62,6 +68,8 @@ apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
 metadata:
   name: detect
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   scaleTargetRef: {name: detect}
   minReplicaCount: 2

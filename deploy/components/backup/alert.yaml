@@ -6,14 +6,19 @@
     rules:
       - alert: PhotoBackupFails
         # The latest scheduled Job has ended without success; or none has succeeded for 48 hours; or there are no metrics.
+        # Some clusters drop all series named _created. There, the history of kube_cronjob_info gives the CronJob's age.
         expr: |
           (max by (namespace) (kube_cronjob_status_last_schedule_time{cronjob="photo-backup"})
-              > max by (namespace) (kube_cronjob_status_last_successful_time{cronjob="photo-backup"}
-                or kube_cronjob_created{cronjob="photo-backup"})
+            unless max by (namespace) (kube_cronjob_status_last_successful_time{cronjob="photo-backup"})
+              >= max by (namespace) (kube_cronjob_status_last_schedule_time{cronjob="photo-backup"})
             unless max by (namespace) (kube_cronjob_status_active{cronjob="photo-backup"}) > 0)
           or time() - max by (namespace) (kube_cronjob_status_last_successful_time{cronjob="photo-backup"}
             or kube_cronjob_created{cronjob="photo-backup"}) > 48 * 3600
-          or absent(kube_cronjob_created{cronjob="photo-backup"})
+          or (max by (namespace) (kube_cronjob_info{cronjob="photo-backup"})
+            and on (namespace) kube_cronjob_info{cronjob="photo-backup"} offset 48h
+            unless on (namespace) kube_cronjob_status_last_successful_time{cronjob="photo-backup"}
+            unless on (namespace) kube_cronjob_created{cronjob="photo-backup"})
+          or absent(kube_cronjob_info{cronjob="photo-backup"})
         for: 15m
         labels: {severity: warning}
         annotations:

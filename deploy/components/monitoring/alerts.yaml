@@ -2,6 +2,8 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: photo-pipeline
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   groups:
     - name: photo-pipeline.photos

@@ -11,4 +11,4 @@ configMapGenerator:
     files: [photo-pipeline.json=dashboard.json]
     options:
       disableNameSuffixHash: true
-      labels: {grafana_dashboard: "1"}
+      labels: {grafana_dashboard: "1", app.kubernetes.io/part-of: photo-pipeline}

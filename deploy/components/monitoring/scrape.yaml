@@ -3,6 +3,8 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: photo-pipeline
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   selector:
     matchLabels: {app.kubernetes.io/name: photo-pipeline}
@@ -20,6 +22,8 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: rabbitmq
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   selector:
     matchLabels: {app.kubernetes.io/name: rabbitmq}

@@ -24,6 +24,8 @@ resources:
 configMapGenerator:
   - name: pgvector
     files: [set-up.sql]
+    options:
+      labels: {app.kubernetes.io/part-of: photo-pipeline}
 
 patches:
   # `commands` needs the URL for `check`.

@@ -2,6 +2,8 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: search-to-pgvector
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: photo-pipeline}
@@ -19,6 +21,8 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: pgvector-from-search
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: pgvector}

@@ -2,6 +2,8 @@ apiVersion: v1
 kind: Service
 metadata:
   name: pgvector
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   selector:
     app.kubernetes.io/name: pgvector
@@ -12,13 +14,15 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: pgvector
-  labels: &server
+  labels:
     app.kubernetes.io/name: pgvector
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   serviceName: pgvector
   replicas: 1
   selector:
-    matchLabels: *server
+    matchLabels: &server
+      app.kubernetes.io/name: pgvector
   template:
     metadata:
       labels: *server

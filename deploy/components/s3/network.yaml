@@ -4,6 +4,8 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: roles-to-s3
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: photo-pipeline}

@@ -24,4 +24,6 @@ configMapGenerator:
   # KEDA takes this switch only from a ConfigMap or a Secret.
   - name: keda-tls
     literals: [tls=enable]
-    options: {disableNameSuffixHash: true}
+    options:
+      disableNameSuffixHash: true
+      labels: {app.kubernetes.io/part-of: photo-pipeline}

@@ -30,6 +30,9 @@ configMapGenerator:
   - name: mongodb
     files: [mongodb/create-user.js, mongodb/replica-set.js]
 
+generatorOptions:
+  labels: {app.kubernetes.io/part-of: photo-pipeline}
+
 patches:
   - path: patches/requests.yaml
     target: {kind: Deployment}

@@ -2,6 +2,8 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: roles-to-rabbitmq
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: rabbitmq}
@@ -17,6 +19,8 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: roles-to-mongodb
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: mongodb}
@@ -33,6 +37,8 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: mongodb-to-itself
+  labels:
+    app.kubernetes.io/part-of: photo-pipeline
 spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: mongodb}

@@ -14,7 +14,14 @@ spec:
   suspend: false
   jobTemplate:
     spec:
-      backoffLimit: 2 # a drained node must not cost a night's backup
+      # A failure is final. A second run would check another sample of the repository, and could hide the damage.
+      backoffLimit: 0
+      # But a drained node must not cost a night's backup.
+      podFailurePolicy:
+        rules:
+          - action: Ignore
+            onPodConditions:
+              - {type: DisruptionTarget, status: "True"}
       activeDeadlineSeconds: 82800 # a Job that hangs must not block the next night's
       template:
         metadata:
