@@ -137,7 +137,6 @@ TOKENIZER: Final = _siglip(
 TEXT_MODELS: Final = (TOKENIZER, TEXT_MODEL, TOKEN_TABLE)
 
 OBJECTS: Final = "objects"
-NOT_WANTED: Final = "not wanted"
 # NO_MODEL and REMEDIES are public API, so they use plain strings instead of ModelProblem.
 NO_MODEL: Final = ModelProblem.NO_MODEL.value
 REMEDIES: Final = {problem.value: problem.remedy for problem in ModelProblem if problem.remedy}

@@ -6,8 +6,8 @@ from typing import Any, Final
 from photo_pipeline.detectors.inference.model_files import missing_runtime
 from photo_pipeline.detectors.inference.nsfw_files import is_superseded
 from photo_pipeline.detectors.inference.problems import LoadReport
-from photo_pipeline.detectors.models import NOT_WANTED, PROBLEMS, chosen, missing
-from photo_pipeline.domain.facts.detect import TEXT, UNSAFE, DetectFacts
+from photo_pipeline.detectors.models import PROBLEMS, chosen, missing
+from photo_pipeline.domain.facts.detect import NOT_WANTED, TEXT, UNSAFE, DetectFacts
 from photo_pipeline.domain.presets.detect import (
     RENDITION,
     DetectParameters,

@@ -1,5 +1,6 @@
 """The fixture ``photo_pipeline`` in an application's own run of pytest."""
 
+import asyncio
 import os
 import re
 import subprocess
@@ -8,7 +9,9 @@ from pathlib import Path
 
 import psutil
 
+from support.late_models import late_installation
 from support.manual import blocks, page, section
+from support.mock_hub import mock_hub
 from support.models import USUAL_NSFW_MODEL
 from support.paths import ROOT
 
@@ -39,7 +42,7 @@ detect.rendition = "100"
 
 def test_sync(photo_pipeline: Service):
     photo = photo_pipeline.add_photo(metadata={"album": "a"})
-    assert photo.status == "done"
+    assert (photo.status, photo.moderation.verdict) == ("done", "passed")
     assert photo.detection["detectors"]["tags"]["reason"].startswith("turned off")
     with urllib.request.urlopen(photo.renditions[0].url) as response:
         assert len(response.read()) == photo.renditions[0].bytes
@@ -90,6 +93,23 @@ def test_misconfigured(photo_pipeline):
 '''
 
 
+WITHOUT_MODEL = """
+import urllib.request
+
+import pytest
+
+from photo_pipeline.testing import Options
+
+
+@pytest.mark.parametrize("photo_pipeline_options", [Options(settings={settings})])
+def test_photo_is_served_unchecked(photo_pipeline):
+    photo = photo_pipeline.add_photo()
+    assert photo.moderation is None
+    assert photo.detection["detectors"]["unsafe"]["status"] == "not_run"
+    urllib.request.urlopen(photo.renditions[-1].url).close()
+"""
+
+
 def run_pytest(folder: Path, tests: str) -> str:
     (folder / "test_application.py").write_text(tests)
     (folder / "pytest.ini").write_text(INI)
@@ -125,6 +145,14 @@ def test_application_tests_get_a_service_each(tmp_path: Path) -> None:
     assert "sises" in output.partition("cannot start")[2]
     folders = (process.info["cwd"] or "" for process in psutil.process_iter(["cwd"]))
     assert not [folder for folder in folders if folder.startswith(str(tmp_path))]
+
+
+async def test_fixture_serves_photos_while_the_hub_refuses_the_nsfw_model(tmp_path: Path) -> None:
+    settings = late_installation(tmp_path, {}, has_open_nsfw=False)
+    async with mock_hub() as hub:
+        tests = WITHOUT_MODEL.format(settings=settings | hub.environment(tmp_path))
+        output = await asyncio.to_thread(run_pytest, tmp_path, tests)
+    assert "1 passed" in output, output
 
 
 def test_missing_rabbitmq_is_named_without_a_traceback(tmp_path: Path) -> None:

@@ -72,11 +72,12 @@ class Sender:
 
         Raises UnknownPresetError, DetectionUnavailableError, PresetNotAllowedError.
         """
-        preset = plans.presets.named(name or self.limits.default_preset)
-        if preset not in self.limits.allowed_presets(plans.presets):
+        presets = plans.presets
+        preset = presets.named(name or self.limits.default_preset)
+        if preset not in self.limits.allowed_presets(presets):
             allowed = f"the preset {self.limits.preset}"
             if self.limits.preset == OWN_PRESETS:
-                allowed = f"the site's own presets: {', '.join(sorted(plans.presets.own_names))}"
+                allowed = f"the site's own presets: {', '.join(sorted(presets.own_names))}"
             raise PresetNotAllowedError(f"the key {self.name!r} may only upload with {allowed}")
         return plans.usable(preset)
 
