@@ -180,6 +180,7 @@ class World:
             ),
             recorder=recorder,
             blocklist=self.blocklist,
+            outbox=outbox,
             first_runs=FirstRuns(self.jobs, self.blocklist, outbox, "worker-1"),
             failures=Failures(
                 recorder=recorder, publisher=publisher, worker="worker-1", retry_delays_s=DELAYS_S

@@ -47,6 +47,7 @@ from photo_pipeline.worker.sandbox.executor import Step
 from support.api import api_over
 from support.fakes.blobs import FakeBlobs
 from support.fakes.executor import InlineExecutor
+from support.fakes.outbox import outbox_of
 from support.fakes.site import job_actions
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller
@@ -247,7 +248,7 @@ class RestrictedSite:
         actions = job_actions(world, self.services)
         actions[JobAction.ARCHIVE] = archive_photos(archive, photos, _no, PublicUrl())
         actions[JobAction.READ_METADATA] = ReadMetadata(
-            photos, world.blobs, world.publisher, world.executor.read_metadata
+            outbox_of(world), world.executor.read_metadata
         )
         actions[JobAction.ERASE] = Erase(
             stores=self.services.all_stores,

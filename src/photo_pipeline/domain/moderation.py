@@ -18,7 +18,7 @@ from typing import Any, Final, Literal, Self
 
 from pydantic import BaseModel, Field, model_validator
 
-from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts, ReportName
+from photo_pipeline.domain.facts.detect import FLAGS, UNSAFE, DetectFacts, ReportName
 
 
 class Gate(StrEnum):
@@ -121,7 +121,7 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
     flags: tuple[Flag, ...] = Field(
         (),
         exclude_if=lambda flags: not flags,
-        description="Why detection held the photo. Missing if there are none.",
+        description="Why the gate held the photo. Missing if there are none.",
     )
     blocklist_label: str | None = Field(
         None,
@@ -222,6 +222,34 @@ def after_hold(before: Moderation | None, at: datetime | None) -> Moderation:
         # Record the report too, so that the photo stays held if its blocklist entry is removed.
         return before.model_copy(update={"held_by_report": True, "at": at})
     return before
+
+
+def after_texts(before: Moderation, flags: Sequence[Flag], at: datetime) -> Moderation:
+    """Return the verdict after an edit whose texts raise *flags*; it overrides an approval."""
+    flagged = before.model_copy(update={"flags": _merged_flags(before.flags, flags)})
+    if before.verdict in (Verdict.REJECTED, Verdict.BLOCKED) or blocklist_label_of(before):
+        return flagged
+    reasons = list(_flag_reasons(flags, DetectFacts({})))
+    if before.verdict is Verdict.REVIEW and not before.held_by_report:
+        if flagged == before:
+            return before
+        reasons.append(before.reason or FLAGGED)
+    # A dismissal of the reports must not end this hold.
+    return for_review(flagged, "; ".join(reasons), at).model_copy(update={"held_by_report": False})
+
+
+def with_flags(facts: Mapping[str, Any], flags: Sequence[Flag]) -> Mapping[str, Any]:
+    """Return the *facts* of detection with further *flags*, for ``judged``."""
+    if not flags:
+        return facts
+    detected = [Flag.model_validate(each) for each in DetectFacts(facts).flags]
+    return {**facts, FLAGS: [flag.model_dump() for flag in _merged_flags(detected, flags)]}
+
+
+def _merged_flags(flags: Sequence[Flag], found: Sequence[Flag]) -> tuple[Flag, ...]:
+    """Add the *found* flags to *flags*, where each replaces an unchecked flag of its name."""
+    by_name = {(flag.kind, flag.name): flag for flag in (*flags, *found)}
+    return tuple(by_name.values())
 
 
 def for_review(before: Moderation, reason: str, at: datetime | None) -> Moderation:

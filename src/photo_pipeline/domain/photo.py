@@ -155,6 +155,8 @@ class StageSlot(_Facts):
     recipe: str | None = None  # a hash of the stage's inputs and parameters
     renditions: tuple[Rendition, ...] = ()
     facts: Mapping[str, Any] = Field(default_factory=dict)
+    # The photo's ``picture_texts_version`` when the stage read it.
+    picture_texts_version: int = Field(0, exclude_if=lambda version: not version)
     # The keys of files that an edit has made obsolete. The worker deletes them.
     discarded: tuple[str, ...] = Field((), exclude_if=lambda keys: not keys)
 
@@ -389,6 +391,10 @@ class Photo(OriginalFile):
     text_layers: TextLayers | None = None
     texts: Texts = Field(default_factory=dict, exclude_if=lambda texts: not texts)
     """A copy of the texts in the form that earlier releases read and write."""
+    texts_version: int = Field(0, exclude_if=lambda version: not version)
+    """Counts the changes of texts, so that no verdict is recorded for former texts."""
+    picture_texts_version: int = Field(0, exclude_if=lambda version: not version)
+    """Counts the changes of texts that the pictures contain; see ``has_outdated_pictures``."""
 
     # Replacing the original
     candidate: Candidate | None = Field(None, exclude_if=lambda file: file is None)
@@ -416,7 +422,7 @@ class Photo(OriginalFile):
     before_hold: Moderation | None = Field(None, exclude_if=_is_none)
     """The verdict that the hold of an open report has replaced. A dismissal may bring it back."""
     swapped_after: int | None = Field(None, exclude_if=lambda revision: revision is None)
-    """The last revision before the held photo got a picture that shows something new."""
+    """The last revision before the held photo got a new text, or a picture with new content."""
     report_count: int = Field(0, exclude_if=lambda count: not count)  # open reports and appeals
     report_kinds: tuple[ReportKind, ...] = Field((), exclude_if=lambda kinds: not kinds)
     counted_references: tuple[str, ...] = Field((), exclude_if=lambda hashes: not hashes)
@@ -505,6 +511,12 @@ class Photo(OriginalFile):
         """Every rendition, in the order of the pipeline."""
         for stage in self.pipeline:
             yield from self.stages[stage].renditions
+
+    @property
+    def has_outdated_pictures(self) -> bool:
+        """Whether a rendition was made before the last change of a text that pictures contain."""
+        versions = (slot.picture_texts_version for slot in self.stages.values() if slot.renditions)
+        return any(version < self.picture_texts_version for version in versions)
 
     def rendition(self, name: str) -> Rendition | None:
         """Return the rendition *name*, or None if it does not exist (yet)."""

@@ -58,7 +58,7 @@ class EventType(StrEnum):
     PHOTO_REJECTED = "photo.rejected"  #: A moderator rejected the photo.
     PHOTO_UNDECIDED = "photo.undecided"  #: A moderator withdrew the decision.
     PHOTO_DISMISSED = "photo.dismissed"  #: A moderator closed the reports without a decision.
-    PHOTO_EDITED = "photo.edited"  #: A text, the metadata, `private` or the file changed.
+    PHOTO_EDITED = "photo.edited"  #: A text, the folder, `metadata` or the owner changed.
     PHOTO_HIDDEN = "photo.hidden"  #: `private` became true.
     PHOTO_UNHIDDEN = "photo.unhidden"  #: `private` became false.
 
@@ -109,7 +109,9 @@ REVIEW_EVENTS: Final = VERDICT_EVENTS | REPORT_EVENTS
 OUTBOX_EVENTS: Final = REVIEW_EVENTS | {EventType.PHOTO_RESTORED}
 """Events for subscribers that may occur during a run, and wait in the photo's outbox."""
 
-EDIT_EVENTS: Final = frozenset({EventType.PHOTO_HIDDEN, EventType.PHOTO_UNHIDDEN})
+EDIT_EVENTS: Final = frozenset(
+    {EventType.PHOTO_EDITED, EventType.PHOTO_HIDDEN, EventType.PHOTO_UNHIDDEN}
+)
 """These wait in the outbox too. Timelines and status streams have ``photo.edited`` for all of them,
 and for changes that subscribers do not get, so an entry names its event in ``published_as``."""
 

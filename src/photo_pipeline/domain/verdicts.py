@@ -8,18 +8,20 @@ one table.
 A *blocklist_label* is the label of the blocklist entry that the photo matches, or None.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final
 
 from photo_pipeline.domain.moderation import (
     FLAGGED,
     WAITING,
+    Flag,
     Gate,
     Moderation,
     Verdict,
     after_detection,
     after_hold,
+    after_texts,
     awaiting,
     blocklist_label_of,
     decided,
@@ -29,6 +31,7 @@ from photo_pipeline.domain.moderation import (
     mentioned_label,
     needs_moderator,
     only_lacks_check,
+    with_flags,
 )
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Report
 from photo_pipeline.domain.presets.preset import Preset
@@ -36,6 +39,7 @@ from photo_pipeline.domain.presets.stored import review_stage_parameters, review
 from photo_pipeline.domain.reports import Reports, open_reports
 from photo_pipeline.domain.stage import STAGE_FLAGS
 from photo_pipeline.domain.status import EventType, StageStatus
+from photo_pipeline.domain.texts.published import text_flags
 
 _EDITED: Final = "edited after its approval"
 _UNCOVERED: Final = "its cover was removed"
@@ -65,11 +69,16 @@ def on_run(
     if initial is None:
         return None
     if reuses_detection:  # detection will not run again, so judge its earlier results now
-        facts = photo.facts(DETECT)
+        facts = _findings(photo.model_copy(update={"preset": preset}))
         return after_detection(initial, facts, at, moves=photo.moves, known=blocklist_label)
     if photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
         return photo.moderation.model_copy(update={"gate": preset.gate})
     return initial
+
+
+def _findings(photo: Photo) -> Mapping[str, Any]:
+    """Return the facts of ``detect``, with the flags for the texts that *photo* has by now."""
+    return with_flags(photo.facts(DETECT), text_flags(photo))
 
 
 def _loses_flag(photo: Photo, preset: Preset) -> bool:
@@ -105,11 +114,13 @@ def on_detection(
     moves: bool,
     first_run: bool,
     has_open_hold: bool = False,
+    flags: Sequence[Flag] = (),
     at: datetime,
 ) -> Moderation | None:
     """Return the verdict that follows from the *facts* of ``detect`` and from the blocklist.
 
     *moves* is true for an animation. *has_open_hold* is true if an open report asks for a hold.
+    *flags* are those of the photo's texts.
     """
     if has_open_hold and only_lacks_check(before):
         # Release 0.5.0 has started this run, and has not recorded the hold in the verdict.
@@ -117,7 +128,7 @@ def on_detection(
     if first_run and before is not None:
         # The blocklist may have changed since the upload.
         before = awaiting(before.gate, before, known=blocklist_label, at=at)
-    return after_detection(before, facts, at, moves=moves, known=blocklist_label)
+    return after_detection(before, with_flags(facts, flags), at, moves=moves, known=blocklist_label)
 
 
 def missing_check(facts: Mapping[str, Any], at: datetime) -> str | None:
@@ -137,6 +148,14 @@ def on_edit(before: Moderation | None, at: datetime) -> Moderation | None:
     if before.verdict is Verdict.APPROVED:
         return for_review(before, _EDITED, at)
     return before
+
+
+def on_flagged_texts(before: Moderation | None, flags: Sequence[Flag], at: datetime) -> Moderation:
+    """Return the verdict when an edit gives the photo texts that raise *flags*.
+
+    The photo may lack a gate, because the current version of its preset checks edits too.
+    """
+    return after_texts(before or Moderation(gate=Gate.OFF), flags, at)
 
 
 def on_uncovering(before: Moderation | None, gate: Gate, at: datetime) -> Moderation:
@@ -177,7 +196,7 @@ def on_replacement(
     holding_label = blocklist_label or blocklist_label_of(photo.moderation)
     before = _with_open_hold(photo, new.moderation, at)
     initial = awaiting(new.preset.gate, before, known=holding_label, at=at)
-    return after_detection(initial, new.facts(DETECT), at, moves=new.moves, known=blocklist_label)
+    return after_detection(initial, _findings(new), at, moves=new.moves, known=blocklist_label)
 
 
 def on_report(before: Moderation | None, report: Report, at: datetime) -> Moderation | None:
@@ -214,7 +233,7 @@ def _without_report(photo: Photo, held: Moderation, at: datetime) -> Moderation 
         return None if has_passed else awaiting(Gate.OFF, earlier or pending, at=at)
     if _awaits_detection(photo):
         return pending
-    detected = judged(pending, photo.facts(DETECT), at, moves=photo.moves)
+    detected = judged(pending, _findings(photo), at, moves=photo.moves)
     is_unchanged = earlier is not None and detected == earlier.model_copy(update={"at": at})
     return earlier if is_unchanged else detected
 
@@ -259,7 +278,7 @@ def _without_decision(photo: Photo, blocklist_label: str | None, at: datetime) -
     """Return the verdict that detection and the blocklist give *photo*."""
     before = photo.moderation or Moderation(gate=Gate.OFF)
     pending = Moderation(gate=before.gate)
-    detected = judged(pending, photo.facts(DETECT), at, moves=photo.moves, known=blocklist_label)
+    detected = judged(pending, _findings(photo), at, moves=photo.moves, known=blocklist_label)
     is_blocklisted = blocklist_label is not None
 
     # Check for findings too: older versions of the service could turn off a flagged photo's gate.
@@ -299,7 +318,7 @@ def _with_blocklist(photo: Photo, blocklist_label: str | None, at: datetime) -> 
     if blocklist_label is None:
         return photo.moderation
     initial = awaiting(photo.preset.gate, photo.moderation, known=blocklist_label, at=at)
-    facts = photo.facts(DETECT)
+    facts = _findings(photo)
     return after_detection(initial, facts, at, moves=photo.moves, known=blocklist_label)
 
 

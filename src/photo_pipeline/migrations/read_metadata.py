@@ -5,49 +5,45 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from typing import BinaryIO
 
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.domain.changes import metadata_read
-from photo_pipeline.domain.messages import latest_event
-from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.texts.fields import TAKEN_AT, Texts
 from photo_pipeline.errors import BlobUnavailableError, PhotoPipelineError
 from photo_pipeline.jobs.actions import DONE, SKIPPED
-from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.photos import Photos, find_photo
+from photo_pipeline.storage.photos import find_photo
+from photo_pipeline.workflows.outbox import Outbox
 
 
 @dataclass(frozen=True, slots=True)
 class ReadMetadata:
     """Record what *read* finds in each original. Reads are serial, so uploads hardly wait."""
 
-    photos: Photos
-    blobs: Blobs
-    publisher: Publisher
+    outbox: Outbox
     read: Callable[[BinaryIO], Awaitable[Texts]]
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
     async def __call__(self, _: StoredJob, active: ActivePhoto, __: object) -> PhotoResult | None:
         """Return the photo's result, or None to try again because the photo has changed."""
         async with self._lock:
-            photo = await find_photo(self.photos, active.id)
+            photo = await find_photo(self.outbox.photos, active.id)
             if photo is None or photo.status is PhotoStatus.DELETED:
                 return SKIPPED
             try:
-                with await self.blobs.open(photo.original) as original:
+                with await self.outbox.blobs.open(photo.original) as original:
                     embedded = await self.read(original)
             except BlobUnavailableError:
                 raise
             except PhotoPipelineError as error:  # retrying a crash would stall the job for ever
                 return PhotoResult(Result.FAILED, error.message)
-        change = metadata_read(photo, embedded, at=utc_now())
+        change = metadata_read(photo, embedded, at=decision_time(photo))
         # An earlier release may have derived these fields from the same texts, and left parts out.
         shown = photo.model_dump(include={TAKEN_AT, "camera"})
         if embedded == photo.embedded and shown.items() <= change.sets.items():
             return SKIPPED
-        result = await self.photos.apply(photo.id, photo.run, change)
+        result = await self.outbox.photos.apply(photo.id, photo.run, change)
         if not result.applied:
             return None
-        await self.publisher.status(latest_event(result.photo), trace=photo.trace)
+        await self.outbox.publish(result.photo)
         return DONE

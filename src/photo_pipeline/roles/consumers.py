@@ -95,6 +95,7 @@ async def stages_role(
                 runner=runner,
                 recorder=recorder,
                 blocklist=resources.stores.blocklist,
+                outbox=_outbox(resources),
                 first_runs=first_runs,
                 failures=failures,
                 metrics=resources.metrics,
@@ -126,8 +127,12 @@ async def stages_role(
 
 def _first_runs(resources: Resources) -> FirstRuns:
     stores = resources.stores
-    outbox = Outbox(stores.photos, resources.blobs, resources.publisher, stores.dead_letters)
-    return FirstRuns(stores.jobs, stores.blocklist, outbox, resources.worker)
+    return FirstRuns(stores.jobs, stores.blocklist, _outbox(resources), resources.worker)
+
+
+def _outbox(resources: Resources) -> Outbox:
+    stores = resources.stores
+    return Outbox(stores.photos, resources.blobs, resources.publisher, stores.dead_letters)
 
 
 def _open_monitored_signer(resources: Resources) -> Certificate | None:
@@ -160,7 +165,7 @@ async def _making_sizes(executor: Sandbox, resources: Resources) -> AsyncIterato
 async def _reading_metadata(executor: Sandbox, resources: Resources) -> AsyncIterator[None]:
     """Run the jobs that read metadata; only a stage has the sandbox that parses originals."""
     photos = resources.stores.photos
-    action = ReadMetadata(photos, resources.blobs, resources.publisher, executor.read_metadata)
+    action = ReadMetadata(_outbox(resources), executor.read_metadata)
     runner = jobs.JobRunner(
         jobs=resources.stores.jobs,
         photos=photos,

@@ -99,6 +99,7 @@ class Attempt:
             next_stage=next_message.stage if next_message and not stays else None,
             moves=photo.moves,
             first_run=photo.run == 1,
+            picture_texts_version=photo.picture_texts_version,
             attempt=self.current.attempt,
             worker=self.worker,
             at=at,
@@ -111,13 +112,22 @@ class Attempt:
         self._changes.append(done_change)
 
         if next_message is None:
-            # The last stage ends the run. But if old files must be deleted, or a candidate must be
-            # swapped in, the consumer does that first and then ends the run.
-            if not self.obsolete_keys and not self.is_replacement:
-                self._changes.append(changes.photo_done(at=at, run=photo.run))
+            # The last stage ends the run. But the consumer does so if it must first delete old
+            # files, swap a candidate in, or see whether the pictures have outdated texts.
+            if not (self.obsolete_keys or self.is_replacement or photo.picture_texts_version):
+                end = changes.photo_done(at=at, run=photo.run)
+                self._changes.append(replace(end, expects=changes.same_picture_texts(photo)))
         elif stays:
             self.current = next_message
             self.start()
+
+    async def adapt_to(self, stored: Photo) -> bool:
+        """Adapt the changes to what others have *stored* meanwhile; return whether they differ."""
+        ends_run = bool(self._changes) and self._changes[-1].photo_status is PhotoStatus.DONE
+        if ends_run and stored.picture_texts_version:
+            self._changes.pop()
+            return True
+        return await self.detection.judge_again(stored)
 
     def mark_saved(self) -> set[str]:
         """Forget the saved changes and pictures; return the keys of the files to delete."""

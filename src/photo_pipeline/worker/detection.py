@@ -1,21 +1,23 @@
 """Add the effects of detection to an attempt: the photo's vector and its moderation verdict.
 
 Two stages can change the verdict: ``detect``, and ``watermark`` if it draws a user's new text or
-logo. A moderator may decide while they run. The worker's update then fails, and the worker computes
-the verdict again from the moderator's decision.
+logo. ``detect`` also judges the photo's texts, outside its recipe. While these stages run, a
+moderator may decide, or a client may change a text. The worker's update then fails, and the worker
+computes the verdict again.
 """
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
-from photo_pipeline.domain.changes import Change, with_new_watermark
+from photo_pipeline.domain.changes import Change, same_texts, with_new_watermark
 from photo_pipeline.domain.moderation import Moderation
 from photo_pipeline.domain.photo import DETECT, Photo
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.reports import open_reports
 from photo_pipeline.domain.search.vectors import VECTOR_BYTES, expects_vector
 from photo_pipeline.domain.status import StageStatus
+from photo_pipeline.domain.texts.published import text_flags
 from photo_pipeline.errors import UnexpectedError
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.vectors import Vectors, lacking_vectors
@@ -29,6 +31,18 @@ class _FinishedStage(NamedTuple):
     make_change: Callable[..., Change]  # builds the change that ends the stage
 
 
+class _VerdictInputs(NamedTuple):
+    """What a verdict depends on, and others may change during a run."""
+
+    moderation: Moderation | None
+    report_count: int
+    texts_version: int
+
+    @classmethod
+    def of(cls, photo: Photo) -> Self:
+        return cls(photo.moderation, photo.report_count, photo.texts_version)
+
+
 @dataclass(slots=True)
 class PendingDetection:
     """The verdicts that one attempt has computed, but not yet recorded."""
@@ -36,8 +50,7 @@ class PendingDetection:
     vectors: Vectors
     blocklist: MongoBlocklist
     _finished_stages: list[_FinishedStage] = field(default_factory=list)  # that affect the verdict
-    _expected_verdict: Moderation | None = None  # the verdict that the update expects to find
-    _expected_report_count: int = 0
+    _judged: _VerdictInputs | None = None  # what the update expects to find
     _final_changes: dict[str | None, Change] = field(default_factory=dict)  # by stage
 
     async def prepare(self, photo: Photo) -> Photo:
@@ -71,11 +84,9 @@ class PendingDetection:
             self._finished_stages.append(_FinishedStage(stage, results, make_change))
             self._judge(results.photo, blocklist_label)
 
-    async def adopt_decision(self, stored: Photo) -> bool:
-        """If *stored* has got a verdict or a report during the run, judge again and return True."""
-        same_verdict = self._expected_verdict == stored.moderation
-        same_reports = self._expected_report_count == stored.report_count
-        if not self._finished_stages or (same_verdict and same_reports):
+    async def judge_again(self, stored: Photo) -> bool:
+        """If *stored* has got a verdict, a report or a text meanwhile, judge it and return True."""
+        if not self._finished_stages or self._judged == _VerdictInputs.of(stored):
             return False
         results = self._finished_stages[-1].results
         decision = {"moderation": stored.moderation, "timeline": stored.timeline}
@@ -90,13 +101,17 @@ class PendingDetection:
         """
         moderation = before.moderation
         reports = open_reports(before)
-        self._expected_verdict = moderation
-        self._expected_report_count = before.report_count
+        self._judged = _VerdictInputs.of(before)
         verdict_is_set = False
         for stage, results, make_change in self._finished_stages:
             if stage == DETECT:
+                # The results have the texts of the file, and *before* has those of clients.
+                flags = text_flags(before.model_copy(update={"stages": results.photo.stages}))
                 change = make_change(
-                    moderation=moderation, blocklist_label=blocklist_label, reports=reports
+                    moderation=moderation,
+                    blocklist_label=blocklist_label,
+                    reports=reports,
+                    text_flags=flags,
                 )
             else:
                 photo = results.photo.model_copy(update={"moderation": moderation})
@@ -106,6 +121,7 @@ class PendingDetection:
             if verdict_is_set:
                 change = replace(change, expects={})
             if "moderation" in change.sets:
+                change = replace(change, expects={**change.expects, **same_texts(before)})
                 verdict_is_set = True
                 verdict = change.sets["moderation"]
                 moderation = verdict and Moderation.model_validate(verdict)

@@ -68,7 +68,6 @@ class FirstRuns:
             photo,
             planned,
             from_stage=job.from_stage,
-            alt_text=None,
             blocklist_label=await label_to_hold(photo, self._blocklist),
             at=utc_now(),
         )

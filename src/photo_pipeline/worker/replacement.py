@@ -8,8 +8,9 @@ Every step can be repeated. The run ends last, so that no other run writes files
 """
 
 from collections.abc import Awaitable, Callable
+from functools import partial
 
-from photo_pipeline.domain.photo import Candidate, Photo, utc_now
+from photo_pipeline.domain.photo import Candidate, Photo
 from photo_pipeline.domain.removal.takedowns import decision_time, takedowns_of
 from photo_pipeline.domain.runs import replacing
 from photo_pipeline.domain.status import PhotoStatus
@@ -23,6 +24,7 @@ from photo_pipeline.worker.detection import store_vector
 from photo_pipeline.worker.execution.stage_runner import Results
 from photo_pipeline.worker.recorder import Recorder
 from photo_pipeline.worker.retry import stage_error
+from photo_pipeline.worker.run_end import RunEnds
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
 from photo_pipeline.workflows.file_removal import (
     needed_keys,
@@ -36,13 +38,10 @@ HasArchive = Callable[[], Awaitable[bool]]
 
 
 async def end_replacement(
-    attempt: Attempt,
-    recorder: Recorder,
-    blobs: Blobs,
-    blocklist: MongoBlocklist,
-    has_archive: HasArchive,
+    attempt: Attempt, run_ends: RunEnds, blobs: Blobs, has_archive: HasArchive
 ) -> None:
     """End the run after its last stage, or after the candidate was given up."""
+    recorder = run_ends.recorder
     photo_id = attempt.message.photo_id
     run = attempt.message.run
     # List the files before reading the photo. If the photo is then still in this run, the list
@@ -52,7 +51,7 @@ async def end_replacement(
 
     # Retry the swap until it applies: it does not if the photo has changed since it was read.
     while photo.run == run and photo.pending_candidate:
-        photo = await _swap(photo, attempt, recorder, blocklist, has_archive)
+        photo = await _swap(photo, attempt, recorder, run_ends.blocklist, has_archive)
 
     is_running = photo.run == run and photo.status is PhotoStatus.PROCESSING
     if is_running and photo.candidate:
@@ -65,9 +64,7 @@ async def end_replacement(
         await remove_former_originals(photo, recorder.photos, blobs)
         for key in sorted(stored_keys - needed_keys(photo)):
             await blobs.delete(key)
-        ended = replacing.replacement_ended(error, utc_now())
-        result = await recorder.record(attempt, ended)
-        photo = result.photo
+        photo = await run_ends.record(attempt, photo, partial(replacing.replacement_ended, error))
 
     await remove_deleted(photo, recorder.photos, blobs)
     await recorder.publish_outcome(attempt, photo)

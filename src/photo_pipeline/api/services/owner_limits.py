@@ -1,6 +1,7 @@
 """Limit the runs that end users start each day, and the changes that they make to a photo.
 
 A run is one pass of a photo through the stages, as after an upload or an edit of the picture.
+A run that only brings changed texts into the pictures counts as a change, not as a run.
 Requests with an API key are neither counted nor refused, so no user can lock out the back end.
 """
 
@@ -111,7 +112,7 @@ async def update_within_limits(
         # No limit may refuse hiding. It cannot be repeated without publishing, which is counted.
         if daily_run.owner is None or all(map(hides, changes)):
             return changes
-        starts_run = any("run" in change.increments for change in changes)
+        starts_run = any("run" in each.increments and not each.only_redraws for each in changes)
         if photo.user_changes >= MAX_CHANGES_PER_PHOTO:
             raise EditLimitError(
                 f"the limit of {MAX_CHANGES_PER_PHOTO} changes of this photo is reached"

@@ -11,7 +11,6 @@ from typing import Any, Final, NamedTuple
 from PIL import Image
 
 from photo_pipeline.detectors.registry import Detections, run_detectors, run_on_view
-from photo_pipeline.detectors.text.patterns import WORD, find_contacts, find_words, normalized
 from photo_pipeline.detectors.text.reader import (
     LINE_OVERHEAD,
     MAX_TOTAL_LENGTH,
@@ -23,6 +22,7 @@ from photo_pipeline.domain.facts.detect import FLAGGED_LINES
 from photo_pipeline.domain.moderation import Flag
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN
+from photo_pipeline.domain.texts.patterns import WORD, find_contacts, find_words, normalized
 from photo_pipeline.imaging.views import LOGO_VIEW
 from photo_pipeline.imaging.watermark.lettering import simplified
 

@@ -157,21 +157,21 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
         return self.model_copy(update={"cover": ()})
 
     def turned(self, *, flip: bool, rotate: int, original: Size) -> Self:
-        """Return this edit with another flip and rotation, and a crop that keeps the same pixels."""
+        """Return this edit with another flip and rotation. Its crop keeps the same pixels."""
         if (flip, rotate) == (self.flip, self.rotate):
             return self
         uncropped = self.model_copy(update={"flip": flip, "rotate": rotate, "crop": None})
         if self.crop is None:
             return uncropped
         left, top, width, height = self.crop
-        moved = uncropped._cropped_to(self.unturned_area((left, top, left + width, top + height)))
+        moved = uncropped.cropped_to(self.unturned_area((left, top, left + width, top + height)))
         kept_pixels = self.kept_area(original)
-        exact = uncropped._cropped_to(kept_pixels)
+        exact = uncropped.cropped_to(kept_pixels)
         # An edge in the middle of a pixel may be rounded to the other side after a turn.
-        keeps_same_pixels = moved.crop and moved._pixels(original) == exact._pixels(original)
+        keeps_same_pixels = moved.crop and moved.kept_area(original) == exact.kept_area(original)
         return moved if keeps_same_pixels else exact
 
-    def _cropped_to(self, area: Area) -> Self:
+    def cropped_to(self, area: Area) -> Self:
         """Return this edit, which has no crop, with a crop to *area* of the original."""
         box = _box_between(self.to_edited(area[:2]), self.to_edited(area[2:]))
         is_crop = box != _WHOLE and min(box[2:]) > 0

@@ -200,10 +200,11 @@ class DetectParameters(Parameters):
     """Whether to read the text in the picture (OCR), so that `q` finds it. `review_text` and
     `review_words` imply this. With `blur_faces` or `blur_plates`, no text is stored."""
     review_text: Annotated[Sequence[str], BeforeValidator(_parse_contact_kinds), _OMIT_EMPTY] = ()
-    """The contact details for which a gate holds a photo: `phone`, `email`, `url` or `handle`."""
+    """The contact details for which a gate holds a photo: `phone`, `email`, `url` or `handle`.
+    They count in the picture, and in the texts that visitors read, such as the caption."""
     review_words: Annotated[Sequence[str], BeforeValidator(_parse_review_words), _OMIT_EMPTY] = ()
     """Up to 1000 words or phrases for which a gate holds a photo. They match whole words, whatever
-    their case and accents."""
+    their case and accents, in the same places as `review_text`."""
     review_stages: Annotated[tuple[str, ...], _OMIT_EMPTY] = ()
     """Your own stages, for whose flags a gate holds a photo. They must run before `detect`."""
     stage_flags: Internal[Annotated[tuple[str, ...], _OMIT_EMPTY]] = ()

@@ -64,6 +64,16 @@ class Plans:
                 return True
         return False
 
+    def picture_stages(self, photo: Photo) -> Iterator[tuple[Stage[Any], Any]]:
+        """Yield each stage that makes pictures of *photo*, with its parameters."""
+        for name in photo.pipeline:
+            if stage := self._stages.get(name):
+                # Other versions of the service may have stored parameters that are invalid now.
+                with suppress(ValidationError):
+                    parameters = stage.typed(photo.preset.stages.get(name, {}))
+                    if stage.writes(parameters):
+                        yield stage, parameters
+
     def usable(self, preset: Preset) -> Preset:
         """Return *preset*; raise DetectionUnavailableError if its gate lacks a detector."""
         if preset.gate is Gate.OFF:
@@ -87,9 +97,5 @@ class Plans:
 
     def renditions(self, photo: Photo) -> Iterator[str]:
         """Yield the name of every rendition that *photo* will have when it is done."""
-        for name in photo.pipeline:
-            if stage := self._stages.get(name):
-                # Other versions of the service may have stored parameters that are invalid now.
-                with suppress(ValidationError):
-                    parameters = stage.typed(photo.preset.stages.get(name, {}))
-                    yield from stage.writes(parameters)
+        for stage, parameters in self.picture_stages(photo):
+            yield from stage.writes(parameters)

@@ -161,6 +161,10 @@ def extra_tags(stages: StoredStages) -> Sequence[str]:
     return tuple(stages.get("detect", {}).get("extra_tags") or ())
 
 
+def review_text(stages: StoredStages) -> Sequence[str]:
+    return tuple(stages.get("detect", {}).get("review_text") or ())
+
+
 def review_words(stages: StoredStages) -> Sequence[str]:
     return tuple(stages.get("detect", {}).get("review_words") or ())
 

@@ -12,18 +12,12 @@ from pydantic import Field
 from photo_pipeline.domain import document
 from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.photo import DETECT, Photo
-from photo_pipeline.domain.presets.metadata import FIELDS
-from photo_pipeline.domain.presets.stored import StoredStages, kept_groups, renditions_to_blur
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.texts.camera import Camera
-from photo_pipeline.domain.texts.fields import DESCRIPTIONS
+from photo_pipeline.domain.texts.published import visitor_texts
 from photo_pipeline.domain.tolerant_model import TolerantModel
 from photo_pipeline.urls.public_url import PublicUrl
 
-PUBLISHED_TEXTS: Final = (
-    *("alt_text", "title", "headline", "caption"),
-    *("keywords", "creator", "copyright", "taken_at"),
-)
 SEARCHED_TEXTS: Final = ("alt_text", "title", "headline", "caption", "keywords", "creator")
 """``q`` searches these texts and the tags for a visitor."""
 
@@ -94,20 +88,3 @@ def visitor_photo(photo: Photo, public_url: PublicUrl) -> VisitorPhoto:
         "camera": photo.camera,
     }
     return VisitorPhoto.model_validate(fields)
-
-
-def visitor_texts(photo: Photo) -> dict[str, Any]:
-    """Return the texts that visitors may read. ``queries/visitor_texts.py`` does so in a search."""
-    stages = photo.preset.stages
-    texts = {name: text for name in PUBLISHED_TEXTS if (text := getattr(photo, name))}
-    hidden = {name for name in texts if not _shows_text_of_file(name, stages)}
-    if hidden:  # each use of `layers` builds them anew
-        hidden.difference_update(photo.layers.given)
-    return {name: text for name, text in texts.items() if name not in hidden}
-
-
-def _shows_text_of_file(name: str, stages: StoredStages) -> bool:
-    if name in DESCRIPTIONS and renditions_to_blur(stages):
-        return False
-    group = FIELDS.get(name)  # None for the date taken
-    return group is None or group in kept_groups(stages)

@@ -220,11 +220,11 @@ class _Batch:
         change = PhotoChange.NEW
         # Update the photo of an earlier upload, or hide a new one that should have been private.
         if uploaded.repeated or has_ignored_private(uploaded):
-            update = await refresh(self.service, source, uploaded, self.options, report)
-            if isinstance(update, SubmitResult):  # the update has failed
-                return update
+            changed = await refresh(self.service, source, uploaded, self.options, report)
+            if isinstance(changed, SubmitResult):  # the update has failed
+                return changed
             if uploaded.repeated:
-                change = PhotoChange.UPDATED if update.changed else PhotoChange.UNCHANGED
+                change = PhotoChange.UPDATED if changed else PhotoChange.UNCHANGED
 
         get_result = await_outcome if self.options.waits else confirm
         result = await get_result(self.service, source, uploaded, self.options, report)

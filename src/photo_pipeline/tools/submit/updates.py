@@ -1,7 +1,7 @@
 """Apply the texts and metadata of a list or sidecar to the photo of an earlier import."""
 
 from collections.abc import Callable, Iterator, Mapping
-from typing import Any, Final, NamedTuple
+from typing import Any, Final
 
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.domain.document import StatusDocument
@@ -24,13 +24,6 @@ _NO_ENDPOINT: Final = ("not_found", "method_not_allowed", "http_404", "http_405"
 Notify = Callable[[str], None]
 
 
-class Update(NamedTuple):
-    """Whether the photo has changed, and whether its renditions contain the old texts."""
-
-    changed: bool = False
-    renditions_outdated: bool = False
-
-
 async def update(
     service: Client,
     source: Source,
@@ -40,17 +33,18 @@ async def update(
     *,
     private: bool = False,
     dry_run: bool = False,
-) -> Update:
-    """Copy the values of *source* to the photo, and *notify* of each value that is not copied.
+) -> bool:
+    """Copy the values of *source* to the photo, and return whether that changes it.
 
     The photo keeps the values that *source* lacks, and those that were edited in the service. With
     *private*, the photo becomes private, or RefusedError is raised. No update publishes a photo.
+    *notify* is called for each value that is not copied.
     """
-    result = await _copy_values(service, source, photo_id, journal, notify, dry_run=dry_run)
+    changed = await _copy_values(service, source, photo_id, journal, notify, dry_run=dry_run)
     # Hide the photo last: that marks it as edited, which `_merge_metadata` takes for a user's edit.
     if private and await hide(service, photo_id, dry_run=dry_run):
-        return result._replace(changed=True)
-    return result
+        return True
+    return changed
 
 
 async def _copy_values(
@@ -61,7 +55,7 @@ async def _copy_values(
     notify: Notify,
     *,
     dry_run: bool,
-) -> Update:
+) -> bool:
     metadata_changed = False
     try:
         # Merge the metadata first. Correcting the texts marks the photo as edited, which the merge
@@ -69,7 +63,7 @@ async def _copy_values(
         metadata_changed = await _merge_metadata(
             service, source, photo_id, journal, notify, dry_run=dry_run
         )
-        text_update = await _correct_texts(service, source, photo_id, notify, dry_run=dry_run)
+        texts_changed = await _correct_texts(service, source, photo_id, notify, dry_run=dry_run)
     except RefusedError as error:
         if error.problem_code == MissingScopeError.code:
             notify(f"{_NOT_UPDATED}: {error.message}")
@@ -78,8 +72,8 @@ async def _copy_values(
         elif error.problem_code not in (UnknownPhotoError.code, PhotoDeletedError.code):
             raise
         # A missing or deleted photo is no error here: the caller sees it in the status.
-        return Update(metadata_changed)
-    return Update(metadata_changed or text_update.changed, text_update.renditions_outdated)
+        return metadata_changed
+    return metadata_changed or texts_changed
 
 
 async def _merge_metadata(
@@ -113,19 +107,19 @@ async def _merge_metadata(
 
 async def _correct_texts(
     service: Client, source: Source, photo_id: str, notify: Notify, *, dry_run: bool
-) -> Update:
+) -> bool:
     body: dict[str, Any] = {name: source.fields[name] for name in _TEXTS if name in source.fields}
     if source.sidecar:
         body["sidecar"] = dict(source.sidecar)
     if not body:
-        return Update()
+        return False
     query = {"dry_run": "true"} if dry_run else {}
     response = await service.call("PATCH", "photos", photo_id, "upload", query=query, body=body)
     if kept := response["kept"]:
         notify(f"{source.display_location}: kept edits made in the service: {', '.join(kept)}")
     for each in response.get("ignored", ()):
         notify(f"the service ignored {each['field']!r}: {each['reason']}")
-    return Update(bool(response["changed"]), response["renditions_outdated"])
+    return bool(response["changed"])
 
 
 def _merged_metadata(

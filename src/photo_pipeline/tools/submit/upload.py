@@ -38,7 +38,7 @@ from photo_pipeline.tools.submit.progress import Phase, Progress, Report
 from photo_pipeline.tools.submit.result import Ending, SubmitResult, final_result
 from photo_pipeline.tools.submit.sources.fetching import Fetcher, FetchError, LocalFile
 from photo_pipeline.tools.submit.sources.source import Source
-from photo_pipeline.tools.submit.updates import Update, update
+from photo_pipeline.tools.submit.updates import update
 
 UPLOAD_TRIES: Final = 12  # long enough for a restart of the service
 MAX_RETRY_AFTER_S: Final = 300.0  # report a longer outage instead of waiting
@@ -48,9 +48,6 @@ IDENTIFYING: Final = ("preset", "owner", "folder")
 """Fields of a source that identify its photo. The others, such as a caption, only describe it."""
 
 _UNCHECKED_NOTICE: Final = "earlier uploads are not checked, because the key lacks the scope read"
-_OLD_RENDITIONS_NOTICE: Final = (
-    "some renditions keep their old texts until their photos are reprocessed"
-)
 _SERVICE_ERRORS: Final = (RefusedError, UnexpectedAnswerError, UnreachableError)
 _T = TypeVar("_T")
 
@@ -249,8 +246,8 @@ def _notify(report: Report, notice: str) -> None:
 
 async def refresh(
     service: Client, source: Source, uploaded: Uploaded, options: SubmitOptions, report: Report
-) -> Update | SubmitResult:
-    """Update an existing photo from *source*, and reprocess it if renditions have the old texts.
+) -> bool | SubmitResult:
+    """Update an existing photo from *source*; return whether it has changed, or the failure.
 
     Raises JournalError if the journal cannot be written.
     """
@@ -260,18 +257,11 @@ async def refresh(
         update, service, source, uploaded.id, options.journal, notify, private=private
     )
     try:
-        result, _ = await _with_retries(attempt, report, options.max_tries)
-        if result.renditions_outdated and options.waits:
-            document = await follow(service, uploaded.id, report)
-            is_deleted = document.status is PhotoStatus.DELETED
-            if not is_deleted and not await _process_again(service, document, report):
-                notify(_OLD_RENDITIONS_NOTICE)
-        elif result.renditions_outdated:  # do not reprocess: it would compete with new uploads
-            notify(_OLD_RENDITIONS_NOTICE)
+        changed, _ = await _with_retries(attempt, report, options.max_tries)
     except _SERVICE_ERRORS as error:
         failed = _failed(source.display_location, _explain(error), report)
         return replace(failed, photo_id=uploaded.id)
-    return result
+    return changed
 
 
 async def _with_retries(

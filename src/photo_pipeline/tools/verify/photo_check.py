@@ -19,9 +19,9 @@ from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.inventory import incomplete_files, recorded_files
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.tools.verify.report import PhotoFindings, Violation
-from photo_pipeline.worker.execution.attribution import subject_for
 from photo_pipeline.worker.execution.recipe import edit_of_input, recipe_hash
 from photo_pipeline.worker.sandbox.executor import Sandbox, Step
+from photo_pipeline.workflows.attribution import subject_for
 
 
 class _CheckedFile(NamedTuple):

@@ -20,11 +20,11 @@ from photo_pipeline.running.lifecycle import finish_all
 from photo_pipeline.storage.blobs import Blobs, rendition_key
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
-from photo_pipeline.worker.execution.attribution import subject_for
 from photo_pipeline.worker.execution.phrase_vectors import PhraseVectors
 from photo_pipeline.worker.execution.recipe import edit_of_input, recipe_hash, source
 from photo_pipeline.worker.execution.signing import SignedPicture, sign_picture, usable
 from photo_pipeline.worker.sandbox.executor import Input, Sandbox, Step
+from photo_pipeline.workflows.attribution import subject_for
 
 _Ingredients = Mapping[str, str] | None
 """What a stage's results depend on besides inputs and parameters, such as the hash of a model.

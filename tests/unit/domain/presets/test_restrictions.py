@@ -153,9 +153,7 @@ def test_queued_photo_still_waits_for_detection_and_not_for_a_moderator() -> Non
         preset=preset({"serve": "signed", "detect": False}), pipeline=("resize", "watermark")
     )
 
-    change = rerun_at_once(
-        photo, new, from_stage=None, alt_text=None, blocklist_label=None, at=utc_now()
-    )
+    change = rerun_at_once(photo, new, from_stage=None, blocklist_label=None, at=utc_now())
 
     assert change.sets["moderation"]["verdict"] == "pending"
     assert (change.sets["preset"]["serve"], change.sets["pipeline"]) == ("signed", list(STAGES))

@@ -159,12 +159,10 @@ async def test_key_that_may_not_search_is_advised_a_journal(library: Library) ->
 
 
 @pytest.mark.parametrize("background", [False, True])
-async def test_renditions_with_old_texts_are_renewed_or_reported(
-    library: Library, background: bool
-) -> None:
+async def test_corrected_text_starts_one_run(library: Library, background: bool) -> None:
     await library.run("path,copyright\na.jpg,Ada\n", background=False)
-    output = await library.run("path,copyright\na.jpg,Ann\n", background=background)
+    await library.run("path,copyright\na.jpg,Ann\n", background=background)
     photo = await library.photo()
-    runs = sum(entry.type is EventType.PHOTO_DONE for entry in photo.timeline)
-    assert (photo.status, runs) == (PhotoStatus.DONE, 1 if background else 2)
-    assert ("renditions keep their old texts" in output) is background
+    runs = sum(entry.type is EventType.PHOTO_QUEUED for entry in photo.timeline)
+    assert (photo.copyright, runs) == ("Ann", 2)
+    assert background or photo.status is PhotoStatus.DONE

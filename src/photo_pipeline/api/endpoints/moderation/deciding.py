@@ -277,12 +277,12 @@ def _require_current_revision(request: web.Request, photo: Photo, body: ReviewBo
         return
     require_match(request, photo)
     approval_revision = _latest_revision(photo, {EventType.PHOTO_APPROVED})
-    # swapped_after is the last revision before the held photo got a picture with new content.
-    picture_changed = photo.held and (photo.swapped_after or 0) >= approval_revision
-    if body.verdict == "approve" and picture_changed and request.if_match is None:
+    # swapped_after is the last revision before the held photo got a new text or picture.
+    has_changed = photo.held and (photo.swapped_after or 0) >= approval_revision
+    if body.verdict == "approve" and has_changed and request.if_match is None:
         raise errors.PreconditionFailedError(
-            "the picture was changed while the photo was held: look at it again, and send its "
-            "revision in If-Match"
+            "the picture or a text was changed while the photo was held: look at it again, and "
+            "send its revision in If-Match"
         )
 
 
@@ -334,8 +334,8 @@ API_DOCS[review_photo] = EndpointDoc(
     "is only refused if another moderator has decided since. If the photo has another file by "
     "then, it is rejected too, but `known`, `copies` and `preserve_until` are listed in "
     "`ignored`. "
-    "An approval needs `If-Match` if the held photo got a picture that shows something "
-    "new: another file, a wider crop, or another text or logo in its watermark.\n\n"
+    "An approval needs `If-Match` if the held photo got another text, or a picture that shows "
+    "something new: another file, a wider crop, or another text or logo in its watermark.\n\n"
     "A picture that is rejected with a label in `known` is added to the blocklist: copies get "
     "the verdict `blocked` and the reason `known picture: …`, and similar photos `review`, until "
     "the rejection is withdrawn or the rejected photo is approved.\n\n"

@@ -26,14 +26,14 @@ from photo_pipeline.api.contract.parts import (
 )
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.revisions import require_match
-from photo_pipeline.api.services import SERVICES, Services, picture_edits
+from photo_pipeline.api.services import SERVICES, Services, picture_edits, text_edits
 from photo_pipeline.api.services.owner_limits import update_within_limits
-from photo_pipeline.api.services.runs import changed_response
+from photo_pipeline.api.services.runs import changed_response, current_preset
 from photo_pipeline.api.uploading import fields
 from photo_pipeline.domain.changes import Change, has_edits, photo_edited
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.owners import OwnerId
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
 from photo_pipeline.domain.privacy import privacy_changes, requested_claims, with_claims
 from photo_pipeline.domain.removal.takedowns import decision_time
@@ -178,7 +178,7 @@ async def edit_photo(request: web.Request) -> web.Response:
     sent_values = {} if is_merge_patch else body.values()
     services = request.app[SERVICES]
     actor = caller_of(request).actor
-    run_start: Change | None = None  # the change that starts another run, if the edits need one
+    run_start: Change | None = None  # the change that starts a run for a new picture or owner
 
     async def decide(photo: Photo) -> list[Change]:
         """Return the changes to store. After a conflict, this runs again with the newer photo."""
@@ -191,13 +191,20 @@ async def edit_photo(request: web.Request) -> web.Response:
             claims = requested_claims(photo, private=private, by_owner=is_users_choice, at=at)
             changes = [change.made_by(actor) for change in privacy_changes(photo, claims, at=at)]
             photo = with_claims(photo, claims)
-        run_start = await picture_edits.picture_change(body, photo, services)
+        preset = current_preset(services.plans.presets, photo)
+        at = decision_time(photo)
+        edit = photo_edited(photo, new_values, current_preset=preset, by=actor.name, at=at)
+        edit = await text_edits.with_picture_texts(edit, photo, services)
+        edited = text_edits.with_new_texts(photo, edit)  # a run must keep a hold for the new texts
+        run_start = await picture_edits.picture_change(body, edited, services)
         if run_start is None and "owner" in new_values:
-            run_start = await picture_edits.owner_change(body.owner, photo, services)
-        if run_start is None and has_edits(photo, new_values):  # the photo already has these values
+            run_start = await picture_edits.owner_change(body.owner, edited, services)
+        if run_start is not None:
+            return [*changes, edit, run_start]
+        if has_edits(photo, new_values):  # the photo already has these values
             return changes
-        changes.append(photo_edited(photo, new_values, by=actor.name, at=utc_now()))
-        return [*changes, run_start] if run_start else changes
+        redraw = await text_edits.redraw_change(edited, services)
+        return [*changes, edit, redraw] if redraw else [*changes, edit]
 
     photo_id = request.match_info["id"]
     result = await update_within_limits(services, photo_id, decide, even_in_trash=only_switches)
@@ -271,19 +278,19 @@ _HEADERS: Final = NO_CACHE | {
 }
 
 API_DOCS[edit_photo] = EndpointDoc(
-    "Change texts, folder and metadata of a photo that is not deleted, without reprocessing it. "
-    "Edits override the embedded metadata, also in later runs and after a replacement. Renditions "
-    "that contain these texts keep the old ones until the next run.\n\n"
+    "Change texts, folder and metadata of a photo that is not deleted, in any status. Edits "
+    "override the embedded metadata, also in later runs and after a replacement.\n\n"
+    f"{text_edits.TEXT_EDITS_MEAN}\n\n"
     f"`metadata` replaces the whole stored object. With `Content-Type: {MERGE_PATCH}` it is merged "
     "instead (RFC 7396): other keys stay, and `null` removes a key.\n\n"
     "`private` needs no worker: the next request for a picture obeys it, and caches are purged. No "
     "limit refuses a request that only hides the photo. A photo in the trash takes a request with "
     "no other field.\n\n"
     f"{picture_edits.PICTURE_EDITS_MEAN}\n\n"
-    "Status streams send `photo.edited`. A change of `private` "
-    "publishes `photo.hidden` or `photo.unhidden`. Other edits publish an outcome only if they "
-    "start a run. A request is applied completely or not at all, and one that changes nothing "
-    "keeps the revision. With `If-Match`, the photo is only changed if it still has that revision.",
+    "A change of a text, the folder, `metadata` or the owner publishes `photo.edited`, and a "
+    "change of `private` publishes `photo.hidden` or `photo.unhidden`. A request is applied "
+    "completely or not at all, and one that changes nothing keeps the revision. With `If-Match`, "
+    "the photo is only changed if it still has that revision.",
     parameters=(ID, IF_MATCH),
     body=_REPLACING | {"content": _BOTH_TYPES},
     responses={200: Response("The status document with the new values.", StatusDocument, _HEADERS)},

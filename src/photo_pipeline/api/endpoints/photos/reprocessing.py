@@ -21,8 +21,9 @@ from photo_pipeline.api.services.runs import (
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
 from photo_pipeline.api.uploading.form import presets_in_query
 from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
-from photo_pipeline.domain.changes import Change
+from photo_pipeline.domain.changes import Change, after_edit, photo_edited
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.removal.trash import as_if_restored
@@ -36,6 +37,7 @@ from photo_pipeline.domain.runs.reprocessing import (
     rerun_at_once,
     rerun_in_trash,
 )
+from photo_pipeline.domain.stage import ALT_TEXT
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.http.validation import BODY_BYTES, read_body
 from photo_pipeline.storage.photos import update_even_in_trash
@@ -71,15 +73,22 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     body = await read_body(request, ReprocessBody, limit=REPROCESS_BODY_BYTES)
     services = request.app[SERVICES]
     preset_name = clean(body.preset or "") or None  # an empty name would mean `default`
+    alt_text = parse_alt_text(body.alt_text or "")
 
     async def decide(photo: Photo) -> list[Change]:
-        changes = await start_run(photo)
-        return as_requested(photo, changes, utc_now(), names_preset=preset_name is not None)
-
-    async def start_run(photo: Photo) -> list[Change]:
         preset = services.plans.usable(current_preset(services.plans.presets, photo, preset_name))
         if not photo.private:
             refuse_ignored_presets(presets_in_query(request), preset)
+        edits = []
+        if alt_text and alt_text != photo.alt_text and not photo.trash:
+            at = decision_time(photo)
+            edit = photo_edited(photo, {ALT_TEXT: alt_text}, current_preset=preset, at=at)
+            edits.append(edit)
+            photo = after_edit(photo, edit.sets)
+        changes = await start_run(photo, preset)
+        return edits + as_requested(photo, changes, utc_now(), names_preset=preset_name is not None)
+
+    async def start_run(photo: Photo, preset: Preset) -> list[Change]:
         planned = PlannedPreset(preset=preset, pipeline=services.plans.stages_of(preset))
         label = await label_to_hold(photo, services.stores.blocklist)
         if photo.trash and photo.status is not PhotoStatus.DELETED:
@@ -88,9 +97,7 @@ async def reprocess_photo(request: web.Request) -> web.Response:
             start = partial(rerun_at_once, photo, planned)
         else:
             start = partial(rerun, photo, preset=preset, pipeline=planned.pipeline)
-        alt_text = parse_alt_text(body.alt_text or "")
-        at = utc_now()
-        return [start(from_stage=body.from_stage, alt_text=alt_text, blocklist_label=label, at=at)]
+        return [start(from_stage=body.from_stage, blocklist_label=label, at=utc_now())]
 
     result = await update_even_in_trash(services.stores.photos, request.match_info["id"], decide)
     photo = result.photo

@@ -18,19 +18,16 @@ from photo_pipeline.api.access.rules import EDIT, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
-from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services import SERVICES, text_edits
 from photo_pipeline.api.services.owner_limits import update_within_limits
-from photo_pipeline.api.services.runs import Ignored, IgnoredField
+from photo_pipeline.api.services.runs import Ignored, IgnoredField, current_preset
 from photo_pipeline.api.uploading.fields import parse_alt_text, parse_text
 from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, parse_sidecar
 from photo_pipeline.domain.changes import Change, texts_replaced
-from photo_pipeline.domain.messages import latest_event
-from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.presets.metadata import with_implied
-from photo_pipeline.domain.presets.plans import Plans
-from photo_pipeline.domain.presets.stored import kept_groups
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.stage import ALT_TEXT
-from photo_pipeline.domain.texts.fields import GROUPS, TOLD_BY, TextLayers, Texts
+from photo_pipeline.domain.texts.fields import TOLD_BY, TextLayers, Texts
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body, read_query
 from photo_pipeline.workflows.takedowns import record_text_names
@@ -38,7 +35,6 @@ from photo_pipeline.workflows.takedowns import record_text_names
 log = structlog.get_logger()
 
 BODY_BYTES: Final = 2 * SIDECAR_BYTES
-_WATERMARK_FIELDS: Final = ("creator", "copyright", "taken_at")
 
 
 class _ParsedTexts(NamedTuple):
@@ -95,8 +91,8 @@ class UploadTextsResult(BaseModel):
         description="The fields that were not changed, because an edit overrides them."
     )
     renditions_outdated: bool = Field(
-        description="Whether renditions contain or may show a changed field. They keep the old "
-        "value until the photo is reprocessed."
+        description="Whether renditions contain a changed field. They keep the old value until the "
+        "run has ended that makes them anew."
     )
     ignored: Ignored = ()
 
@@ -114,28 +110,34 @@ async def correct_upload(request: web.Request) -> web.Response:
     by = caller_of(request).name
     # decide() sets these to the photo's text layers before and after the correction.
     before = after = TextLayers()
+    outdates_renditions = False
 
     async def decide(photo: Photo) -> list[Change]:
-        nonlocal before, after
+        nonlocal before, after, outdates_renditions
         before = photo.existing().layers
         after = before.with_upload(texts, sidecar, fixed=user.fixed if user else ())
+        preset = current_preset(services.plans.presets, photo)
+        edit = texts_replaced(photo, after, current_preset=preset, by=by, at=decision_time(photo))
+        edit = await text_edits.with_picture_texts(edit, photo, services)
+        edited = text_edits.with_new_texts(photo, edit)
+        outdates_renditions = edited.picture_texts_version != photo.picture_texts_version
         if dry_run or after == before:
             return []
-        return [texts_replaced(photo, after, by=by, at=utc_now())]
+        redraw = await text_edits.redraw_change(edited, services)
+        return [edit, redraw] if redraw else [edit]
 
     result = await update_within_limits(services, request.match_info["id"], decide)
     photo = result.photo
     changed_names = _differences(before, after)
     if result.applied:
         log.info("photo.edited", photo_id=photo.id, fields=changed_names)
-        publishing = services.publisher.status(latest_event(photo), trace=photo.trace)
-        services.background.spawn(f"edit {photo.id}", publishing)
+        services.publish(photo)
         await record_text_names(photo.id, services.all_stores, services.blobs)
     sent_names = {*texts, *(sidecar or ())}
     document = UploadTextsResult(
         changed=changed_names,
         kept=[name for name in _overridden_by_edits(after) if name in sent_names],
-        renditions_outdated=_are_in_renditions(changed_names, photo, services.plans),
+        renditions_outdated=outdates_renditions,
         ignored=[IgnoredField(field=name, reason=why) for name, why in ignored_fields.items()],
     )
     return json_response(document, headers={"Cache-Control": "no-cache"})
@@ -160,18 +162,12 @@ def _differences(first: TextLayers, second: TextLayers) -> list[str]:
     return sorted({name for name, _ in in_only_one} - {TOLD_BY})  # TOLD_BY is an internal marker
 
 
-def _are_in_renditions(names: list[str], photo: Photo, plans: Plans) -> bool:
-    """Return whether any of the fields *names* is in the renditions' metadata or watermark."""
-    metadata_groups = with_implied(kept_groups(photo.preset.stages))
-    in_watermark = _WATERMARK_FIELDS if plans.draws_attribution(photo.preset) else ()
-    return any(GROUPS.get(name) in metadata_groups or name in in_watermark for name in names)
-
-
 API_DOCS[correct_upload] = EndpointDoc(
     "Correct the texts and the sidecar that came with the upload, for example when an import runs "
     "again. Unlike `PATCH /photos/{id}`, this never overrides an edit, and a removed field falls "
     "back to the sidecar or the file. Repeating the request changes nothing. Unusable values are "
-    "listed in `ignored`, as for uploads.",
+    "listed in `ignored`, as for uploads. A change publishes `photo.edited`.\n\n"
+    f"{text_edits.TEXT_EDITS_MEAN}",
     parameters=(ID,),
     query=UploadTextsQuery,
     body=json_body(

@@ -9,8 +9,8 @@ import unicodedata
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
 
-from photo_pipeline.detectors.text.phone_numbers import blanked, find_phone_numbers
 from photo_pipeline.domain.search.folding import fold_spelling
+from photo_pipeline.domain.texts.phone_numbers import blanked, find_phone_numbers
 
 WORD: Final = "word"
 
@@ -85,8 +85,10 @@ def find_contacts(text: str) -> Iterator[TextMatch]:
 def find_words(text: str, phrases: Sequence[str]) -> Iterator[TextMatch]:
     """Yield the *phrases* that a ``normalized`` *text* has as whole words, even across lines."""
     for phrase in filter(None, map(normalized, phrases)):
-        words = map(re.escape, phrase.split())
-        pattern = r"[\W_]{0,3}".join(words)  # OCR may drop a space
+        words = phrase.split()
+        if not all(word in text for word in words):
+            continue  # compiling hundreds of patterns would delay the API's other requests
+        pattern = r"[\W_]{0,3}".join(map(re.escape, words))  # OCR may drop a space
         # A lookahead consumes nothing, so a match inside a word cannot hide an overlapping match.
         for match in re.finditer(f"(?=({pattern}))", text):
             span = match.span(1)

@@ -1,0 +1,79 @@
+"""Bring changed texts into the pictures that contain them, in a watermark or as metadata.
+
+An edit only counts such a change in ``picture_texts_version``, and starts a run if the photo has
+none. Otherwise the worker decides at the end of the run whether another must follow
+(``worker/run_end.py``). So no edit has to wait, and several edits share one run.
+"""
+
+from dataclasses import replace
+from typing import Final
+
+from photo_pipeline.api.services import Services
+from photo_pipeline.domain.changes import Change, after_edit
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.removal.takedowns import decision_time
+from photo_pipeline.domain.runs.replacing import with_candidate
+from photo_pipeline.domain.runs.reprocessing import redraw
+from photo_pipeline.domain.status import TERMINAL
+from photo_pipeline.domain.texts.fields import CREATOR, EMBEDDED, TAKEN_AT
+from photo_pipeline.workflows.attribution import subject_for
+from photo_pipeline.workflows.blocklist_matching import label_to_hold
+
+TEXT_EDITS_MEAN: Final = (
+    "A new text that visitors can read must pass `review_text` and `review_words`, of the photo's "
+    "version of its preset and of the current one. Otherwise the text is stored, and the photo "
+    "waits for a moderator, even if it was approved.\n\n"
+    "If the pictures contain a changed text, in the watermark or as metadata, a run makes them "
+    "anew with the photo's version of its preset. That run follows the current one, if necessary, "
+    "and does not count against the daily limit. The photo keeps its pictures and its verdict "
+    "meanwhile, but moderation judges a new text in the watermark."
+)
+
+_UNREAD_TEXTS: Final = {CREATOR: "unknown", "copyright": "unknown", TAKEN_AT: "1000"}
+"""These stand in for the texts of a file that is still being read, which an edit may remove."""
+
+
+async def with_picture_texts(edit: Change, photo: Photo, services: Services) -> Change:
+    """Return *edit*, which also outdates the pictures of *photo* if they contain a changed text."""
+    if not await _changes_pictures(edit, photo, services):
+        return edit
+    version = photo.picture_texts_version + 1
+    return replace(edit, sets={**edit.sets, "picture_texts_version": version})
+
+
+async def _changes_pictures(edit: Change, photo: Photo, services: Services) -> bool:
+    """Return whether *edit* gives a stage other parameters for the pictures of *photo*."""
+    edited = with_new_texts(photo, edit)
+    if edited.layers == photo.layers and "metadata" not in edit.sets:
+        return False
+    if photo.pending_candidate:  # the new file may have another preset
+        candidates = with_candidate(photo), with_candidate(edited)
+        if await _have_other_pictures(*candidates, services):
+            return True
+    return await _have_other_pictures(photo, edited, services)
+
+
+def with_new_texts(photo: Photo, edit: Change) -> Photo:
+    """Return *photo* after *edit*, but with its former owner: a transfer has rules of its own."""
+    return after_edit(photo, {**edit.sets, "owner": photo.owner})
+
+
+async def _have_other_pictures(photo: Photo, edited: Photo, services: Services) -> bool:
+    if photo.embedded is None:
+        photo = photo.model_copy(update={EMBEDDED: _UNREAD_TEXTS})
+        edited = edited.model_copy(update={EMBEDDED: _UNREAD_TEXTS})
+    owners = services.all_stores.owners
+    for stage, parameters in services.plans.picture_stages(photo):
+        before = await subject_for(stage, parameters, photo, owners)
+        after = await subject_for(stage, parameters, edited, owners)
+        if stage.for_photo(parameters, before) != stage.for_photo(parameters, after):
+            return True
+    return False
+
+
+async def redraw_change(edited: Photo, services: Services) -> Change | None:
+    """Return the change that starts a run for outdated pictures; None while the photo is busy."""
+    if edited.status not in TERMINAL or not edited.has_outdated_pictures:
+        return None
+    label = await label_to_hold(edited, services.stores.blocklist)
+    return redraw(edited, label, decision_time(edited))
