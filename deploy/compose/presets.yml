@@ -1,5 +1,5 @@
 # Adds your own presets to compose.yml: docs/operations/containers.md#presets.
-# It does not combine with site.yml, whose presets and gate it would replace.
+# It does not combine with site.yml, whose presets it would replace.
 
 services:
   api: &presets
