@@ -440,34 +440,18 @@ def test_make_env_adds_the_password_of_pgvector_once(tmp_path: Path, line_end: s
 
 
 @pytest.mark.parametrize(
-    ("chosen", "existing", "expected"),
-    [("", False, "604800"), ("PHOTO_TRASH_S=0\n", False, "0"), ("", True, "")],
+    ("chosen", "expected"),
+    [("", (604_800, 10)), ("PHOTO_TRASH_S=0\nPHOTO_OWNER_MAX_QUEUED=0\n", (0, 0))],
 )
-def test_only_a_new_installation_gets_the_trash(
-    tmp_path: Path, chosen: str, existing: bool, expected: str
+def test_trash_and_turns_need_no_line_in_env(
+    tmp_path: Path, chosen: str, expected: tuple[int, int]
 ) -> None:
     (tmp_path / ".env").write_text(chosen)
-    printed = _make_env(tmp_path, volume=existing).stdout
-    (tmp_path / ".env").write_text(chosen + printed)
     copy_deployment(tmp_path)
-    api = read_compose(tmp_path / "compose.yml")["services"]["api"]
-    assert api["environment"]["PHOTO_TRASH_S"] == expected
-
-
-@pytest.mark.parametrize(
-    ("chosen", "existing", "expected"),
-    [("", False, "10"), ("PHOTO_OWNER_MAX_QUEUED=0\n", False, "0"), ("", True, "")],
-)
-def test_owners_take_turns_only_in_a_new_installation(
-    tmp_path: Path, chosen: str, existing: bool, expected: str
-) -> None:
-    (tmp_path / ".env").write_text(chosen)
-    printed = _make_env(tmp_path, volume=existing).stdout
-    (tmp_path / ".env").write_text(chosen + printed)
-    copy_deployment(tmp_path)
-    services = read_compose(tmp_path / "compose.yml")["services"]
-    for role in ("api", "reconcile"):
-        assert services[role]["environment"]["PHOTO_OWNER_MAX_QUEUED"] == expected
+    variables = read_compose(tmp_path / "compose.yml")["services"]["api"]["environment"]
+    names = ("PHOTO_TRASH_S", "PHOTO_OWNER_MAX_QUEUED")
+    settings = read_settings({name: variables[name] for name in names})
+    assert (settings.store.trash_s, settings.http.owner_max_queued) == expected
 
 
 def test_compose_check_override_is_valid() -> None:

@@ -249,10 +249,10 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
             fields["imported"] = True
         form = aiohttp.FormData(texts)
         form.add_field("file", fields["file"].data, filename=file_name(fields["word"]))
+        is_allowed = self.may_upload(fields["owner"]) and caller not in self.library.banned
         response = self.service.request(
             self.uploader(caller, preset), "POST", "/upload/", data=form
         )
-        is_allowed = self.library.has_room(fields["owner"]) and caller not in self.library.banned
         assert response.status == (202 if is_allowed else 403), response
         if response.status == 202:
             self.add_photo(response.json()["id"], fields)
@@ -597,9 +597,10 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
         data = fields["file"].data
         headers = VERSION | BYTES | {"Upload-Length": str(len(data))}
         headers["Upload-Metadata"] = metadata(filename=file_name(fields["word"]), **form)
+        is_allowed = self.may_upload(form["owner"])
         sender = self.uploader(caller, preset)
         response = self.service.request(sender, "POST", "/tus/", headers=headers, data=data[:size])
-        assert response.status == (201 if self.library.has_room(form["owner"]) else 403), response
+        assert response.status == (201 if is_allowed else 403), response
         if response.status == 201:
             url = urlsplit(response.headers["Location"]).path
             self.library.uploads.append(Upload(url=url, holder=caller, fields=fields, offset=size))

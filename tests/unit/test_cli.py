@@ -100,7 +100,7 @@ def test_a_port_in_use_is_reported_before_servers_start(
     ("setting", "value", "message"),
     [
         ("PHOTO_PRESETS_FILE", "missing.toml", "cannot read"),
-        ("PHOTO_PRESETS_FILE", "signed.toml", "PHOTO_SIGNING_SECRETS is missing"),
+        ("PHOTO_PRESETS_FILE", "invalid.toml", "members.serve"),
         ("PHOTO_API_KEYS_FILE", "missing", "cannot read"),
     ],
 )
@@ -113,7 +113,7 @@ def test_a_wrong_file_is_reported_once_before_servers_start(
     message: str,
     start: tuple[str, ...],
 ) -> None:
-    (tmp_path / "signed.toml").write_text('[members]\nserve = "signed"\n')
+    (tmp_path / "invalid.toml").write_text('[members]\nserve = "nobody"\n')
     monkeypatch.setenv("PHOTO_HTTP_PORT", "0")
     monkeypatch.setenv(setting, str(tmp_path / value))
     assert run(monkeypatch, *start, "--data", str(tmp_path / "data")) == 2

@@ -48,19 +48,10 @@ def test_a_logo_is_read_from_a_file_next_to_the_presets(tmp_path: Path) -> None:
     assert base64.b64decode(watermark["image"]) == LOGO.read_bytes()
 
 
-def test_signed_pictures_need_a_secret(tmp_path: Path) -> None:
+def test_signed_pictures_need_no_setting(tmp_path: Path) -> None:
     path = tmp_path / "presets.toml"
     path.write_text('[members]\nServe = "Signed"\n')
-    with pytest.raises(SettingsError, match=r"^PHOTO_SIGNING_SECRETS is missing.*'members'"):
-        read_plans(read_settings({"PHOTO_PRESETS_FILE": str(path)}))
-    settings = {
-        "PHOTO_PRESETS_FILE": str(path),
-        "PHOTO_SIGNING_SECRETS": "a secret-of-16-characters",
-    }
-    with pytest.raises(SettingsError, match="PHOTO_SIGNING_SECRETS: item 1 must have at least 16"):
-        read_settings(settings)
-    settings["PHOTO_SIGNING_SECRETS"] = "'secret-of-16-characters', another-of-16-characters"
-    plans = read_plans(read_settings(settings))
+    plans = read_plans(read_settings({"PHOTO_PRESETS_FILE": str(path)}))
     assert plans.presets.named("members").serve is Serve.SIGNED
 
 

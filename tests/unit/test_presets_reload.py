@@ -110,7 +110,6 @@ async def test_changed_logo_is_used(settings: Settings, path: Path) -> None:
         ("", "is empty"),
         ('[shop]\nwatermark.text = "ne', "not valid TOML"),
         ("[shop]\nwatermark.opacity = 7", "shop.watermark.opacity"),
-        ('[shop]\nserve = "signed"', "PHOTO_SIGNING_SECRETS"),
         (None, "cannot read"),
     ],
 )

@@ -41,7 +41,6 @@ def test_roles_and_commands_have_the_settings_of_the_folder(folder: str, tmp_pat
         assert settings.http.public_url.text == "https://own.example.org"
         assert settings.process.presets_file == Path(mount_of(workload, "site"), "presets.toml")
         assert settings.store.trash_s
-        assert len(workload.main["envFrom"]) == 1  # photo-trash would override the folder
 
 
 @pytest.mark.parametrize("folder", SITES)

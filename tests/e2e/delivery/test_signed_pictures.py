@@ -1,17 +1,22 @@
 """Renditions of a preset with ``serve = "signed"``, from real roles."""
 
+import asyncio
 import hmac
 import json
 import re
 import time
 from collections.abc import Mapping
+from itertools import product
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.installation.signing_secret import read_or_create_secrets
+from support.outcome_watcher import watching_outcomes
 from support.paths import ROOT, SAMPLES
-from support.servers.processes import Fleet
+from support.servers.processes import Fleet, Space
 from support.waiting import until
 from support.webhook_receiver import receiving
 
@@ -158,12 +163,37 @@ async def test_secrets_are_rotated_replica_by_replica(
         assert NEW not in api.log.read_text()
 
 
-async def test_the_api_does_not_start_without_a_secret(
-    fleet: Fleet, presets: Mapping[str, str]
+async def test_processes_share_a_stored_secret_until_an_api_has_the_setting(
+    fleet: Fleet, presets: Mapping[str, str], space: Space
 ) -> None:
-    api = await fleet.start("api", environment=presets, ready=False)
-    assert await api.process.wait() != 0
-    assert "PHOTO_SIGNING_SECRETS is missing" in api.log.read_text()
+    async with (
+        watching_outcomes(space) as watcher,
+        open_database(space.environment["PHOTO_MONGO_URL"]) as database,
+    ):
+        api, other, worker = await asyncio.gather(
+            fleet.start_api(environment={**presets, "PHOTO_API_PROCESSES": "2"}),
+            fleet.start_api(environment=presets),
+            fleet.start("workers", environment=presets),
+        )
+        photo_id = await fleet.upload(api, PHOTO, preset="members")
+        document = await fleet.outcome(api, photo_id)
+        (event,) = await until(watcher.events)
+        urls = [document["renditions"][0]["url"], event.photo.renditions[0].url]
+        for url, each in product(urls, (api, other)):
+            assert "sig=" in url
+            assert await refusal(fleet, each.url + url) is None
+        (secret,) = await read_or_create_secrets(database)
+        for process in (api, other, worker):
+            await process.terminate()
+            assert secret not in process.log.read_text()
+
+        configured = await fleet.start_api(environment={**presets, "PHOTO_SIGNING_SECRETS": NEW})
+        assert await refusal(fleet, configured.url + urls[0]) == "invalid_signature"
+
+        async def is_deleted() -> bool:
+            return not await database["installation"].find_one({"secrets": secret})
+
+        await until(is_deleted)
 
 
 async def test_documented_shop_example_works(fleet: Fleet, tmp_path: Path) -> None:

@@ -59,7 +59,7 @@ async def test_examples_of_jobs_work(fleet: Fleet, tmp_path: Path) -> None:
     results = [line for line in out.splitlines() if line.endswith(" 0 left")]
     *others, emptied, read, missing = results
     assert others == ["1 done, 0 failed, 0 skipped, 0 left"] * 4, out
-    assert emptied == "0 done, 0 failed, 0 skipped, 0 left"  # this service has no trash
+    assert emptied == "1 done, 0 failed, 0 skipped, 0 left"
     assert read == "0 done, 0 failed, 2 skipped, 0 left"  # new photos have their metadata
     assert " 0 failed, " in missing  # the archive may have copied the photos already
     jobs = re.findall(r'"action":"(\w+)".*?"state":"(\w+)","total":1,', out)

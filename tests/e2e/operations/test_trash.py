@@ -1,5 +1,6 @@
 """Deleted photos wait in the trash, and replaced originals wait for the archive."""
 
+import asyncio
 import io
 from contextlib import suppress
 from dataclasses import replace
@@ -15,6 +16,7 @@ from support.owners import OPERATOR, Caller, http_session
 from support.pictures import gaussian_noise, save
 from support.servers.processes import Fleet, Space
 from support.sites import Site, all_files, configured, new_owner, running_site  # noqa: F401
+from support.tus import CAT, TusClient
 from support.waiting import until
 
 CHANGING = {"revision", "updated_at", "timeline"}
@@ -108,21 +110,25 @@ async def test_restore_needs_room_in_the_quota(site: Site, owner: str) -> None:
     await photos.restore("first")
 
 
-@pytest.mark.parametrize("quota", [{"max_photos": 2}, {"max_bytes": 50_000}])
-async def test_owner_who_uploads_and_deletes_keeps_at_most_the_quota_again(
-    site: Site, owner: str, quota: dict[str, int]
+async def test_tus_keeps_the_bound_until_the_owner_empties_the_trash(
+    site: Site, owner: str
 ) -> None:
-    await site.api.json(f"/owners/{owner}", "PUT", json=quota)
     photos = site.library(await site.api.token(owner))
-    for name in "abcdef":
-        await photos.upload(name)
+    await photos.upload("first", "second")
+    tus = TusClient(photos.api)
+    begun = await tus.create(len(CAT))
+    for name in photos.ids:
         await photos.remove(f"/photos/{{{name}}}")
-    trash = (await photos.api.json("/photos?restorable=true&order=oldest"))["items"]
-    assert 1 <= len(trash) <= quota.get("max_photos", 5)
-    assert sum(item["bytes"] for item in trash) <= quota.get("max_bytes", 10**6)
-    ids = list(photos.ids.values())
-    assert [item["id"] for item in trash] == ids[-len(trash) :]
-    await until(lambda: [each for each in ids if site.files(each)] == ids[-len(trash) :])
+    await site.api.json(f"/owners/{owner}", "PUT", json={"max_photos": 1})
+    for response in (await tus.patch(begun, 0, CAT), await tus.post(len(CAT))):
+        assert response.status == 403
+        assert "empty the trash" in (await response.json())["detail"]
+    assert await site.listed("restorable=true", photos.api) == set(photos.ids.values())
+
+    await photos.api.json(f"/photos/{photos.ids['first']}?erase=true", "DELETE", 202)
+    responses = await asyncio.gather(*(tus.post(len(CAT)) for _ in range(3)))
+    assert sorted(each.status for each in responses) == [201, 403, 403]
+    await until(lambda: not site.files(photos.ids["first"]))
 
 
 async def test_restore_keeps_a_rejection_and_checks_the_blocklist(site: Site) -> None:

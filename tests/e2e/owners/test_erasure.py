@@ -214,7 +214,7 @@ async def test_planted_words_are_found_nowhere(  # noqa: PLR0915  # one service 
         job = await service.reaches(f"/jobs/{accepted['job']}", state="done")
         assert (job["done"], job["by_owner"]) == (1, True)
         assert await service.places(WORD) & set(collections) == {"jobs"}
-        assert service.files([single]) == [f for f in service.archived() if single in f.parts] != []
+        assert service.files([single]) == []
         timeline = (await api.json(f"/status/{single}"))["timeline"]
         assert "abuse" in [entry.get("reason") for entry in timeline]
         assert "abuse" in [entry["label"] for entry in (await api.json("/known"))["items"]]

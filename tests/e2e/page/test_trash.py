@@ -7,14 +7,13 @@ from datetime import timedelta
 from playwright.async_api import Page, expect
 
 from photo_pipeline.client import Client
-from support.browser import Seen, violations
+from support.browser import DEADLINE_MS, Seen, violations
 from support.owners import KEYS, OPERATOR
 from support.paths import SAMPLES
 from support.servers.processes import Fleet
 
 CAT = SAMPLES / "cat-small.jpg"
 ROLES = "api,resize,watermark,detect,reconcile"
-TRASH = {"PHOTO_TRASH_S": "7d"}
 TILES = ".tile.ready .caption"
 ROWS = ".trash .tile .caption"
 MARKUP = "<img src=x onerror=alert(1)>.jpg"
@@ -46,7 +45,7 @@ def _unexpected(seen: Seen) -> list[str]:
 async def test_operator_restores_by_undo_row_selection_and_period(
     fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
 ) -> None:
-    api = await fleet.start_api(ROLES, environment=light_preset | TRASH)
+    api = await fleet.start_api(ROLES, environment=light_preset)
     client = Client(api.url)
     names = [MARKUP, *(f"{number}.jpg" for number in range(1, 6))]
     ids = await _upload(client, *names)
@@ -101,7 +100,7 @@ async def test_operator_restores_by_undo_row_selection_and_period(
 async def test_owner_restores_only_own_deletions(
     fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
 ) -> None:
-    api = await fleet.start_api(ROLES, environment=light_preset | TRASH | {"PHOTO_API_KEYS": KEYS})
+    api = await fleet.start_api(ROLES, environment=light_preset | {"PHOTO_API_KEYS": KEYS})
     operator = Client(api.url, OPERATOR)
     token = (await operator.create_token("ada")).token
     ada = Client(api.url, token)
@@ -145,14 +144,56 @@ async def test_owner_restores_only_own_deletions(
     assert [text for text in _unexpected(seen) if "status of 403" not in text] == []
 
 
+async def test_owner_empties_a_full_trash_to_upload(
+    fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
+) -> None:
+    api = await fleet.start_api(ROLES, environment=light_preset | {"PHOTO_API_KEYS": KEYS})
+    operator = Client(api.url, OPERATOR)
+    token = (await operator.create_token("ada")).token
+    ada = Client(api.url, token)
+    ids = await _upload(ada, "1.jpg", "2.jpg", "restored.jpg", "removed.jpg")
+    for photo_id in ids:
+        await ada.delete(photo_id)
+    await operator.set_owner("ada", max_photos=2)
+    await page.goto(f"{api.url}/#/sign-in")
+    await page.get_by_label("API key or token").fill(token)
+    await page.keyboard.press("Enter")
+    await expect(page.get_by_role("link", name="Trash")).to_be_visible()
+    await page.locator("input[type=file]").first.set_input_files(CAT)
+    await expect(page.get_by_text("the trash is full").first).to_be_visible(timeout=DEADLINE_MS)
+
+    await page.get_by_role("link", name="Trash").click()
+    await page.get_by_label("Select 1.jpg").check()
+    await page.get_by_role("button", name="Delete 1 for good").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Delete for good").click()
+    await expect(page.locator(ROWS)).to_have_text(["removed.jpg", "restored.jpg", "2.jpg"])
+    await _upload(ada, "new.jpg")
+
+    await page.get_by_label("Select all shown").check()
+    await page.get_by_role("button", name="Delete 3 for good").click()
+    await ada.restore(ids[2])  # both are too late for the question
+    await operator.delete(ids[3])
+    await page.get_by_role("dialog").get_by_role("button", name="Delete for good").click()
+    await expect(page.get_by_text("The trash is empty.")).to_be_visible()
+    assert (await ada.status(ids[2])).status == "done"
+    assert [each.id for each in (await operator.search(restorable=True)).items] == [ids[3]]
+
+    await ada.delete(ids[2])
+    await page.get_by_role("button", name="Empty the trash").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Delete for good").click()
+    await expect(page.get_by_text("The trash is empty.")).to_be_visible()
+    assert (await ada.status(ids[2])).restorable_until is None
+    assert [text for text in _unexpected(seen) if "status of 403" not in text] == []
+
+
 async def test_trash_that_is_off_is_shown_until_it_is_empty(
     fleet: Fleet, light_preset: dict[str, str], page: Page
 ) -> None:
-    before = await fleet.start_api(ROLES, environment=light_preset | TRASH)
+    before = await fleet.start_api(ROLES, environment=light_preset)
     client = Client(before.url)
     (photo_id,) = await _upload(client, "cat.jpg")
     await client.delete(photo_id)
-    api = await fleet.start_api(environment=light_preset)
+    api = await fleet.start_api(environment=light_preset | {"PHOTO_TRASH_S": "0"})
     await page.goto(api.url)
     await page.get_by_role("link", name="Trash").click()
     await expect(page.get_by_text("new deletions are final")).to_be_visible()
@@ -167,7 +208,7 @@ async def test_trash_that_is_off_is_shown_until_it_is_empty(
 async def test_trash_shows_pictures_and_is_emptied_by_owner(
     fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
 ) -> None:
-    api = await fleet.start_api(ROLES, environment=light_preset | TRASH)
+    api = await fleet.start_api(ROLES, environment=light_preset)
     client = Client(api.url)
     names = ["evidence.jpg", "plain.jpg", "late.jpg"]
     await client.set_owner("ada", name="Ada Lovelace")
@@ -216,7 +257,7 @@ async def test_trash_shows_pictures_and_is_emptied_by_owner(
 async def test_undo_of_a_job_leaves_what_others_have_deleted(
     fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
 ) -> None:
-    api = await fleet.start_api(ROLES, environment=light_preset | TRASH)
+    api = await fleet.start_api(ROLES, environment=light_preset)
     client = Client(api.url)
     before, mistake, again = await _upload(client, "before.jpg", "mistake.jpg", "again.jpg")
 
@@ -256,7 +297,7 @@ async def test_undo_of_a_job_leaves_what_others_have_deleted(
 async def test_undo_that_arrives_after_its_job_restores_the_photos(
     fleet: Fleet, light_preset: dict[str, str], page: Page
 ) -> None:
-    api = await fleet.start_api(ROLES, environment=light_preset | TRASH)
+    api = await fleet.start_api(ROLES, environment=light_preset)
     client = Client(api.url)
     mistake, again = ids = await _upload(client, "mistake.jpg", "again.jpg")
     body = {"action": "delete", "photos": {"ids": ids}}

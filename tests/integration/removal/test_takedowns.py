@@ -254,9 +254,9 @@ async def test_an_erasure_by_the_owner_is_repeated_as_such(library: Library) -> 
         await library.block(late)
         await library.erase_by_owner(early)
         await library.erase_by_owner(late)
-        assert await library.evidence(early) == ("eve", ["ada"], "spam", True)
-    assert await library.evidence(early) == ("eve", ["ada"], "spam", True)
-    assert await library.evidence(late) == ("eve", ["recover"], "restored", True)
+        assert await library.evidence(early) == ("eve", ["ada"], "spam", False)
+    assert await library.evidence(early) == ("eve", ["ada"], "spam", False)
+    assert await library.evidence(late) == ("eve", ["recover"], "restored", False)
 
     async with library.lost_changes():
         await start_owner_erasure("eve", library.stores, NOBODY)

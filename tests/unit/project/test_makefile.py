@@ -12,7 +12,6 @@ from unittest.mock import patch
 import pytest
 
 from photo_pipeline.settings import Settings, read_settings
-from photo_pipeline.settings.data_folder import read_settings_with_folder
 from photo_pipeline.settings.sections import SECTIONS
 from support.paths import ROOT
 
@@ -223,11 +222,7 @@ def _settings_of(clone: Path, target: str, *arguments: str) -> Settings:
     assert result.returncode == 0, result.stderr
     variables = dict(line.split("=", 1) for line in (clone / "seen").read_text().splitlines())
     with chdir(clone), patch.dict(os.environ, variables, clear=True):
-        return read_settings_with_folder(Path("data"))
-
-
-def _trash_of(clone: Path, target: str, *arguments: str) -> float:
-    return _settings_of(clone, target, *arguments).store.trash_s
+        return read_settings()
 
 
 @pytest.fixture
@@ -235,38 +230,14 @@ def real_python(clone: Path) -> None:
     _write_program(clone / ".venv/bin/python", f'exec "{sys.executable}" "$@"')
 
 
-def test_new_data_folder_gets_and_keeps_the_trash(clone: Path) -> None:
-    assert _trash_of(clone, "run") == 604800
-    assert _trash_of(clone, "run", "PHOTO_TRASH_S=0") == 0
-    assert _trash_of(clone, "run") == 604800
-    assert (clone / "data").stat().st_mode & 0o777 == 0o700
-
-
-def test_data_folder_of_the_demo_gets_the_trash(clone: Path) -> None:
-    assert _trash_of(clone, "demo") == 604800
-    assert _trash_of(clone, "run") == 604800
-
-
-def test_data_folder_of_the_demo_gets_a_signing_secret(clone: Path) -> None:
-    assert _settings_of(clone, "demo").access.signing_secrets
-
-
-def test_existing_data_folder_gets_no_trash(clone: Path) -> None:
-    (clone / "data/mongod").mkdir(parents=True)
-    assert _trash_of(clone, "run") == 0
-    assert _trash_of(clone, "run", "PHOTO_TRASH_S=60") == 60
-
-
-@pytest.mark.parametrize("first_target", ["run", "demo"])
-def test_owners_take_turns_in_a_new_data_folder(clone: Path, first_target: str) -> None:
-    _settings_of(clone, first_target)
-    assert _settings_of(clone, "run").http.owner_max_queued == 10
-    assert _settings_of(clone, "run", "PHOTO_OWNER_MAX_QUEUED=0").http.owner_max_queued == 0
-
-
-def test_existing_data_folder_keeps_the_order_of_uploads(clone: Path) -> None:
-    (clone / "data/mongod").mkdir(parents=True)
-    assert _settings_of(clone, "run").http.owner_max_queued == 0
+def test_run_uses_the_site_of_the_quickstart_unless_a_file_is_named(clone: Path) -> None:
+    assert _settings_of(clone, "run").access.api_keys_file is None
+    (clone / "data/site").mkdir()
+    (clone / "data/site/settings.env").write_text("PHOTO_API_KEYS_FILE=/site/keys\n")
+    (clone / "other.env").write_text("PHOTO_API_KEYS_FILE=/other/keys\n")
+    assert _settings_of(clone, "run").access.api_keys_file == Path("/site/keys")
+    other = _settings_of(clone, "run", "PHOTO_SETTINGS_FILE=other.env")
+    assert other.access.api_keys_file == Path("/other/keys")
 
 
 def test_clean_keeps_the_photos(clone: Path) -> None:
@@ -275,20 +246,6 @@ def test_clean_keeps_the_photos(clone: Path) -> None:
     assert _make(clone, "clean").returncode == 0
     assert not (clone / ".venv").exists()
     assert (clone / "data/photos").is_dir()
-
-
-def test_run_keeps_a_signing_secret_unless_one_is_given(clone: Path) -> None:
-    def secret_of(*arguments: str) -> str:
-        (secret,) = _settings_of(clone, "run", *arguments).access.signing_secrets
-        return secret.get_secret_value()
-
-    kept = secret_of()
-    assert len(kept) == 64
-    assert secret_of() == kept
-    (clone / "mine").write_text(MY_SECRET)
-    assert secret_of(f"PHOTO_SIGNING_SECRETS={MY_SECRET}") == MY_SECRET
-    assert secret_of("PHOTO_SIGNING_SECRETS_FILE=mine") == MY_SECRET
-    assert (clone / "data/signing-secret").stat().st_mode & 0o777 == 0o600
 
 
 @pytest.mark.usefixtures("real_python")
