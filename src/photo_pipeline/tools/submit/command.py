@@ -30,7 +30,7 @@ from photo_pipeline.tools.submit.output.progress_bar import showing_progress
 from photo_pipeline.tools.submit.output.result_table import print_table
 from photo_pipeline.tools.submit.output.saved import open_save_folder
 from photo_pipeline.tools.submit.output.tally import Tally
-from photo_pipeline.tools.submit.privacy import PRIVATE, is_private
+from photo_pipeline.tools.submit.privacy import PRIVATE
 from photo_pipeline.tools.submit.progress import Progress
 from photo_pipeline.tools.submit.result import Ending, SubmitResult, result_object
 from photo_pipeline.tools.submit.sources.files import PhotoFiles
@@ -41,10 +41,6 @@ from photo_pipeline.tools.submit.upload import UPLOAD_TRIES, SubmitOptions, unre
 NOTHING_TO_UPLOAD: Final = 2
 BACKGROUND_TRIES: Final = 150  # about ten minutes, so that an overnight import survives an upgrade
 MAX_LISTED: Final = 24  # missing files to name in the error message
-
-_INCLUDE_PRIVATE_NOTICE: Final = (
-    "--include-private does not keep photos private: the preset decides, unless you add --private"
-)
 
 
 async def submit(
@@ -91,8 +87,6 @@ async def submit(
             return NOTHING_TO_UPLOAD
 
         _check_alt_text(fields or {}, photos)
-        if include_private and not is_private(fields or {}):
-            print_message(err, _INCLUDE_PRIVATE_NOTICE)
         uploaded_photos = UploadedPhotos()
         save_folder = open_save_folder(save, photos, photos.base) if save else nullcontext()
         opened_journal = (
@@ -141,7 +135,7 @@ async def submit(
         results.print(out)
         results.print_summary(out, photos.skipped.counts.total())
     skipped = photos.skipped
-    notices = (skipped.describe(), skipped.describe_without_json(), skipped.describe_archived())
+    notices = (skipped.describe(), skipped.describe_without_json(), skipped.describe_private())
     for notice in filter(None, notices):
         print_message(err if as_json else out, notice)
     if stop.reason is not None:

@@ -74,8 +74,8 @@ async def dry_run(
     lines.end()
     if without_json := photos.skipped.describe_without_json():
         _notify(without_json)
-    if archived := photos.skipped.describe_archived():
-        _notify(archived)
+    if private := photos.skipped.describe_private():
+        _notify(private)
     if lines.counts[Action.FAILED]:
         return 1
     only_skipped = lines.counts.total() == lines.counts[Action.SKIPPED]
@@ -151,10 +151,10 @@ class _EarlierImports:
     async def _compare_values(self, source: Source, photo_id: str) -> tuple[Action, str]:
         journal = self.options.journal
         private = is_private(self.options.form(source))
-        changes = await update(
+        changed = await update(
             self.service, source, photo_id, journal, _notify, private=private, dry_run=True
         )
-        action = Action.UPDATED if changes.changed else Action.UNCHANGED
+        action = Action.UPDATED if changed else Action.UNCHANGED
         return action, ""
 
     async def _find(self, source: Source, file: Path) -> str | None:

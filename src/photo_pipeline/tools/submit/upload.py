@@ -33,7 +33,12 @@ from photo_pipeline.tools.submit.already_uploaded import UploadedPhotos, own_met
 from photo_pipeline.tools.submit.following import follow
 from photo_pipeline.tools.submit.journal import Journal, JournalError, file_state
 from photo_pipeline.tools.submit.output.saved import SaveFolder
-from photo_pipeline.tools.submit.privacy import PrivateUploads, is_private
+from photo_pipeline.tools.submit.privacy import (
+    PRIVATE,
+    PrivateUploads,
+    has_ignored_private,
+    is_private,
+)
 from photo_pipeline.tools.submit.progress import Phase, Progress, Report
 from photo_pipeline.tools.submit.result import Ending, SubmitResult, final_result
 from photo_pipeline.tools.submit.sources.fetching import Fetcher, FetchError, LocalFile
@@ -83,6 +88,14 @@ class SubmitOptions:
             own = json.loads(source.fields["metadata"])
             fields["metadata"] = json.dumps({**common, **own})
         return fields
+
+    def upload_form(self, source: Source) -> dict[str, str]:
+        """Return the form fields for a new photo, which is private if its library says so.
+
+        An existing photo does not become private that way, or each import would undo ``unhide``.
+        """
+        privacy = {PRIVATE: "true"} if source.is_private else {}
+        return {**self.form(source), **privacy}
 
     def identity(self, source: Source, form: Mapping[str, str]) -> dict[str, str]:
         """Return the fields of *form* that an existing photo must have to match *source*.
@@ -195,7 +208,7 @@ async def _upload_file(
     # Take size and mtime before reading the bytes, in case the file changes meanwhile.
     size_and_mtime = file_state(file.path)
     sha256 = await asyncio.to_thread(checksum, file.path)
-    fields = options.form(source)
+    fields = options.upload_form(source)
     identity = options.identity(source, fields)
     names = file.name, *file.other_names
     notify = partial(_notify, report)
@@ -252,7 +265,7 @@ async def refresh(
     Raises JournalError if the journal cannot be written.
     """
     notify = partial(_notify, report)
-    private = is_private(options.form(source))
+    private = is_private(options.form(source)) or has_ignored_private(uploaded)
     attempt = partial(
         update, service, source, uploaded.id, options.journal, notify, private=private
     )

@@ -25,8 +25,9 @@ class Library:
     files: dict[str, str] = field(default_factory=dict)
     skipped: dict[str, str] = field(default_factory=dict)
 
-    def keys(self, _: str) -> Iterator[str]:
-        return iter(sorted(f"library/{name}" for name in self.files))
+    def keys(self, prefix: str) -> Iterator[str]:
+        keys = sorted(f"library/{name}" for name in self.files)
+        return (key for key in keys if key.startswith(prefix))
 
     async def stream(self, key: str) -> AsyncIterator[bytes]:
         if (name := key.removeprefix("library/")) not in self.files:
@@ -181,7 +182,7 @@ def test_photos_without_json_are_reported_if_others_have_one(tmp_path: Path) -> 
 
 
 @pytest.mark.parametrize("named", [["."], ["a.jpg", "b.jpg", "c.jpg"]], ids=["folder", "files"])
-async def test_archived_photos_are_imported_and_counted(
+async def test_archived_photos_are_counted_as_private(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], named: list[str]
 ) -> None:
     for name, is_archived in {"a.jpg": True, "b.jpg": True, "c.jpg": False}.items():
@@ -192,7 +193,7 @@ async def test_archived_photos_are_imported_and_counted(
 
     output = capsys.readouterr()
     assert "3 new" in output.out
-    assert "2 photos are archived" in output.err
+    assert "2 photos are imported as private" in output.err
 
 
 def test_flickr_title_may_be_a_number(library: Library) -> None:
@@ -206,10 +207,25 @@ def test_private_flickr_photos_are_skipped_unless_included(library: Library) -> 
     files = {f"photo_{id_}.json": json.dumps({"privacy": each}) for id_, each in privacies.items()}
     public, *private = photos = [f"mill_{id_}_o.jpg" for id_ in privacies]
     assert list(library.search(*photos, files=files)) == [public]
-    reason = "private on Flickr: --include-private imports it"
+    reason = "private on Flickr: --include-private imports it as private"
     assert library.skipped == dict.fromkeys(private, reason)
     included = PhotoFiles([f"{library.root}/"], include_private=True)
     assert [library.name(photo.location) for photo in included] == photos
+    assert [photo.is_private for photo in included] == [False, True, True]
+
+
+def test_archived_photos_and_their_copies_are_private(library: Library) -> None:
+    files = {"a.jpg.json": takeout_json(archived=True), "b.jpg.json": takeout_json()}
+    archived = {"a.jpg", "a-edited.jpg", "a-in an unknown language.jpg"}
+    found = library.search(*archived, "b.jpg", "b-edited.jpg", files=files)
+    assert {name for name, photo in found.items() if photo.is_private} == archived
+
+
+@pytest.mark.parametrize("at", ["", "My.PhotosLibrary/", "My.PhotosLibrary/originals/4/4F.jpeg"])
+def test_photos_of_an_apple_library_are_private(library: Library, at: str) -> None:
+    inside = "My.PhotosLibrary/originals/4/4F.jpeg"
+    found = library.search(inside, "beside.jpg", at=at)
+    assert {name for name, photo in found.items() if photo.is_private} == {inside}
 
 
 def test_flickr_json_is_found_in_another_folder(library: Library) -> None:

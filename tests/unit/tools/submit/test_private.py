@@ -19,6 +19,7 @@ from photo_pipeline.client import Client
 from photo_pipeline.tools.submit.command import form_fields, submit
 from photo_pipeline.tools.submit.dry_run import dry_run
 from support.api import PHOTO, api_over
+from support.exports import takeout_json
 from support.fakes.site import WITH_TRASH
 from support.fakes.stores import FakeSessions
 from support.pipeline import World
@@ -159,15 +160,31 @@ async def test_old_service_gets_only_the_public_files(library: Library) -> None:
 async def test_upload_whose_field_was_ignored_is_hidden_and_stops_the_others(
     library: Library, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """During an upgrade, an old API process may get the upload, and a new one the next request."""
-    old_fields = tuple(name for name in form.Form.lenient_fields if name != "private")
-    monkeypatch.setattr(form.Form, "lenient_fields", old_fields)
+    monkeypatch.setattr(form, "_resembles", lambda *_: False)  # so the API does not refuse it
+    other_fields = tuple(name for name in form.Form.lenient_fields if name != "private")
+    monkeypatch.setattr(form.Form, "lenient_fields", other_fields)
     output = await library.run(fields=PRIVATE, concurrency=1, status=1)
     assert "1 new" in output
     assert await library.privacy() == [("a.jpg", True)]
 
 
-async def test_include_private_says_that_it_hides_nothing(library: Library) -> None:
-    notice = "--include-private does not keep photos private"
-    assert notice in await library.run(include_private=True)
-    assert notice not in await library.run(include_private=True, fields=PRIVATE)
+@pytest.mark.parametrize("flag", ["archived", "inLockedFolder", "trashed"])
+async def test_photo_that_its_export_restricts_is_private(library: Library, flag: str) -> None:
+    (library.folder / "a.jpg.json").write_text(takeout_json(**{flag: True}))
+
+    output = await library.run(key="upload")
+
+    assert "1 photo is imported as private" in output
+    assert await library.privacy() == [("a.jpg", True), ("b.jpg", False)]
+
+
+async def test_repeated_import_keeps_a_published_archived_photo(library: Library) -> None:
+    (library.folder / "a.jpg.json").write_text(takeout_json(archived=True))
+    await library.run()
+    client = Client(library.url, KEYS["all"])
+    (photo,) = (each for each in (await client.search()).items if each.private)
+    await client.update(photo.id, private=False)
+
+    await library.run()
+
+    assert await library.privacy() == [("a.jpg", False), ("b.jpg", False)]

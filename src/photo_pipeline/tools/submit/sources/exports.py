@@ -49,6 +49,11 @@ class ExportEntry(NamedTuple):
     title: str = ""  # Takeout has the original file name here
     is_archived: bool = False  # Google Photos omits the photo from the timeline
 
+    @property
+    def is_private(self) -> bool:
+        """Whether the photo must not be published, even if it is imported."""
+        return self.is_archived or self.skipped is not None
+
 
 def takeout_originals(stem: str) -> Iterator[tuple[str, int]]:
     """Yield each original stem and number under which the JSON for a photo's *stem* may be stored.

@@ -102,15 +102,19 @@ class PhotoFiles(Iterable[Source]):
             photos = chain(photos, search.named(read_list(self._listed, Path(), "standard input")))
         elif len(self._given) == 1 and _is_folder(self._given[0]):
             # One folder has no repeats, so no names need to be kept.
-            return _counting_archived(photos, self.skipped)
-        return _counting_archived(without_repeats(photos), self.skipped)
+            return _with_privacy(photos, self.skipped)
+        return _with_privacy(without_repeats(photos), self.skipped)
 
 
-def _counting_archived(photos: Iterator[Source], skipped: Skipped) -> Iterator[Source]:
+def _with_privacy(photos: Iterator[Source], skipped: Skipped) -> Iterator[Source]:
+    """Make the photos of Apple's libraries private, and count all private photos."""
     for photo in photos:
-        if photo.is_archived:
-            skipped.archived_count += 1
-        yield photo
+        location = photo.location
+        path = str(_absolute(location)) if isinstance(location, Path) else location
+        is_private = photo.is_private or skipping.is_in_apple_library(path)
+        if is_private:
+            skipped.private_count += 1
+        yield replace(photo, is_private=is_private)
 
 
 class _Subfolder(NamedTuple):
@@ -248,7 +252,7 @@ class _Search:
         try:
             entry = sidecars.read(name, xmp=self.texts)
             export_reason = entry.skipped
-            source = replace(source, sidecar=entry.fields, is_archived=entry.is_archived)
+            source = replace(source, sidecar=entry.fields, is_private=entry.is_private)
         except UnreadableSidecarError as error:
             source = replace(source, problem=str(error))
 

@@ -80,7 +80,11 @@ class Sidecars:
             return entry
         if entry := self._icloud.get(fold_name(name)):
             return entry
-        return ExportEntry(skipped=self._skipped_original(name))
+        originals = list(self._possible_originals(name))
+        return ExportEntry(
+            skipped=next((each.skipped for each in originals if each.skipped), None),
+            is_archived=any(each.is_archived for each in originals),
+        )
 
     def _takeout(self, name: str) -> ExportEntry | None:
         stem, suffix = split_name(name)
@@ -101,14 +105,14 @@ class Sidecars:
                     return entry
         return None
 
-    def _skipped_original(self, name: str) -> str | None:
-        """If *name*, which has no JSON, may be a copy of a skipped photo, return the reason.
+    def _possible_originals(self, name: str) -> Iterator[ExportEntry]:
+        """Yield the entries of the photos of which *name*, which has no JSON, may be a copy.
 
         A copy is not always matched to its original's JSON: its suffix may be unknown or cut off,
         or several photos may have the original's name. So check every possible original.
         """
         if not self._numbers:  # the folder has no JSON file
-            return None
+            return
         own_stem, _ = split_name(fold_name(name))
         stem = _COPY_SUFFIX.sub("", own_stem)
         for suffix in SUFFIXES:
@@ -116,10 +120,8 @@ class Sidecars:
                 continue
             for series in self._series(stem, suffix):
                 for file in series.values():
-                    entry = self._json(file)
-                    if entry and entry.skipped:
-                        return entry.skipped
-        return None
+                    if entry := self._json(file):
+                        yield entry
 
     def _series(self, stem: str, suffix: str) -> list[dict[int, str]]:
         """Return a series for each way in which Takeout may name the JSON files of a photo.
@@ -229,7 +231,7 @@ class NamedSidecars:
         try:
             if isinstance(location, Path):
                 entry = self._in_folder(location.parent).read(location.name)
-                return replace(source, sidecar=entry.fields, is_archived=entry.is_archived)
+                return replace(source, sidecar=entry.fields, is_private=entry.is_private)
             if location.startswith("s3://"):
                 return replace(source, sidecar=read_sidecars(self._packets_in_bucket(location)))
         except UnreadableSidecarError as error:

@@ -26,7 +26,7 @@ STORES: Final = "folders in which the service stores photos"
 """These folders contain copies of photos, and importing them would add more copies."""
 TRASH: Final = "in the trash"
 HIDDEN: Final = "hidden by the owner"
-PRIVATE: Final = "private on Flickr (--include-private imports them)"
+PRIVATE: Final = "private on Flickr (--include-private imports them as private)"
 SNAPSHOTS: Final = "snapshot folders"
 PREVIEWS: Final = "folders of previews and caches"
 COPIES: Final = "resized or converted copies"
@@ -38,7 +38,7 @@ _REASONS: Final = {
     STORES: "where the service stores photos",
     TRASH: TRASH,
     HIDDEN: HIDDEN,
-    PRIVATE: "private on Flickr: --include-private imports it",
+    PRIVATE: "private on Flickr: --include-private imports it as private",
     SNAPSHOTS: "snapshots",
     PREVIEWS: "previews or caches",
     COPIES: "a resized or converted copy",
@@ -84,6 +84,12 @@ def folder_kind(parent: str, name: str) -> str | None:
     if name.endswith(".lrdata") or (in_apple_library and name not in _APPLE_ORIGINALS):
         return PREVIEWS
     return SYSTEM if _is_hidden(name) else None
+
+
+def is_in_apple_library(path: str) -> bool:
+    """Return whether *path* is in a library whose database alone knows its hidden photos."""
+    folders = path.lower().split("/")[:-1]
+    return any(folder.endswith(_APPLE_LIBRARIES) for folder in folders)
 
 
 def file_kind(name: str) -> str | None:
@@ -177,7 +183,7 @@ class Skipped:
         self._watch = watch
         # These photos are imported, but lack the JSON file that others in their folder have.
         self.without_json: list[Path | str] = []
-        self.archived_count = 0  # these photos are imported too
+        self.private_count = 0  # these photos are imported too
 
     def add(self, kind: str, location: Path | str) -> None:
         self.counts[kind] += 1
@@ -204,12 +210,15 @@ class Skipped:
         more = f" and {len(others)} more" if others else ""
         return f"no JSON file found for {names}{more}" if listed else ""
 
-    def describe_archived(self) -> str:
-        count = self.archived_count
+    def describe_private(self) -> str:
+        count = self.private_count
         if not count:
             return ""
         subject = "1 photo is" if count == 1 else f"{count} photos are"
-        return f"{subject} archived in Google Photos; archived photos are imported like the others"
+        return (
+            f"{subject} imported as private: archived or not public in the export, "
+            "or in an Apple Photos library"
+        )
 
 
 def relative(location: Path | str, base: Path) -> str:

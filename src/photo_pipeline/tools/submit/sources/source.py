@@ -18,7 +18,7 @@ class Source:
     A list may give the photo its own form ``fields`` and ``filename``. ``problem`` explains an
     invalid list entry. ``derived_folder`` is True if the field ``folder`` comes from the file's
     path in an imported folder. ``sidecar`` has the fields of sidecar files, such as XMP.
-    ``is_archived`` is True if the photo was in the archive of Google Photos.
+    ``is_private`` is True if its owner may have kept the photo from others in the exported library.
     """
 
     location: Path | str
@@ -27,7 +27,7 @@ class Source:
     problem: str = ""
     derived_folder: bool = False
     sidecar: Mapping[str, str] = field(default_factory=dict)
-    is_archived: bool = False
+    is_private: bool = False
 
     @property
     def display_location(self) -> Path | str:
