@@ -6,7 +6,6 @@ responses about them, and the messages that were still queued.
 
 import json
 import os
-import shutil
 from asyncio import gather
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -14,128 +13,26 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-import aio_pika
-import obstore
 import pytest
 from aiohttp import ClientSession, FormData
-from bson import json_util
 
 from photo_pipeline.client import Client
 from photo_pipeline.storage.mongo.client import Database
-from released.archives import stored_by
-from released.releases import FOLDER, LATEST_FIRST, RELEASES, latest_first, older, since
+from released.releases import FOLDER, LATEST_FIRST, latest_first, older, since
 from released.responses import SIGNATURE, find_changes
+from released.stored import Stored
 from support import manual
 from support.mongosh import run_mongosh
 from support.owners import Caller, http_session
-from support.paths import ROOT, SAMPLES
-from support.plate_model import plate_model_folder
+from support.paths import SAMPLES
 from support.servers.commands import NO_UNDERSTANDING, run_command
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.tus import CAT, TusClient
 from support.waiting import until
-from support.webhook_receiver import Receiver
 
-SHORT_LIVED = ("idempotency_keys", "resumable_uploads", "sessions", "tokens", "upload_addresses")
-TRASH_ENDS = datetime.now(UTC).date() + timedelta(days=7)
 CORRECTED = {(release, "for_sale"): ["for_sale.srcset.jpeg"] for release in ("4a95f8c", "69338d9")}
 """These releases offered the blurred copy of a picture without a watermark to everybody."""
 SINCE_0_7 = latest_first(since("466932f"))
-PLATES_S = 240  # the first photo also loads the model
-
-
-class Stored:
-    """The data of a release; *receiver* replaces the one that it called."""
-
-    def __init__(self, release: Path, receiver: Receiver) -> None:
-        self.release = release.name
-        self.folder = stored_by(release)
-        self.receiver = receiver
-        self.responses = json.loads(self._text("answers"))
-        self.photos = self.responses["photos"]
-        self.deferred_ids = self.responses.get("deferred", [])
-        self.settings = {
-            **self.responses["settings"],
-            "PHOTO_PRESETS_FILE": f"{self.folder}/presets.toml",
-        }
-        if "car" in self.photos:  # its plate is covered
-            self.settings["PHOTO_PLATE_MODEL"] = str(plate_model_folder())
-            self.settings["PHOTO_STAGE_TIMEOUT_S"] = str(PLATES_S)
-        urls = self.settings.get("PHOTO_WEBHOOK_URLS", "")
-        self._calls = {url: receiver.url + url[url.rindex("/") :] for url in urls.split(",") if url}
-        self.settings["PHOTO_WEBHOOK_URLS"] = ",".join(self._calls.values())
-
-    def review_stage(self) -> dict[str, str]:
-        """Return the variables that install the release's review stage, if it has used one."""
-        package = self.folder / "review_stage"
-        if not package.exists():
-            return {}
-        return {
-            "PYTHONPATH": f"{ROOT / 'src'}{os.pathsep}{package}",
-            "PHOTO_PRESETS_FILE": str(package / "presets.toml"),
-        }
-
-    def read(self, name: str) -> Any:
-        """Read documents or messages, which name receivers by hashes of their URLs."""
-        text = self._text(name)
-        for old, new in self._calls.items():
-            hashes = [sha256(url.encode()).hexdigest() for url in (old, new)]
-            text = text.replace(*hashes).replace(*(each[:16] for each in hashes))
-        return json_util.loads(text)
-
-    def _text(self, name: str) -> str:
-        """Return a file of the release, in which the trash still lasts for some days."""
-        text = (self.folder / f"{name}.json").read_text()
-        photos = json.loads((self.folder / "answers.json").read_text())["photos"]
-        if trashed := photos.get("trashed"):
-            last_day = datetime.fromisoformat(trashed["restorable_until"]).date()
-            text = text.replace(f'"{last_day}T', f'"{TRASH_ENDS}T')
-        return text
-
-    async def restore(self, space: Space, database: Database) -> None:
-        """Put files and documents into *space*, as old as if the release had stopped just now."""
-        photos = self.folder / "photos"
-        if space.objects is None:
-            shutil.copytree(photos, space.storage, copy_function=shutil.copy)
-        else:  # with the same keys; release 0.1.0 had no photos in S3
-            for path in filter(Path.is_file, photos.rglob("*")):
-                obstore.put(space.objects, str(path.relative_to(photos)), path.read_bytes())
-        stopped_at = datetime.fromisoformat(self.photos["waiting"]["updated_at"])
-        age = datetime.now(UTC) - stopped_at
-        for collection, documents in self.read("documents").items():
-            for document in documents if collection in SHORT_LIVED else ():
-                times = {k: v + age for k, v in document.items() if isinstance(v, datetime)}
-                document.update(times)
-            if documents:
-                await database[collection].insert_many(documents)
-
-    async def send_messages(self, space: Space) -> None:
-        """Put every message that waited into its queue."""
-        async with await aio_pika.connect(space.environment["PHOTO_AMQP_URL"]) as connection:
-            exchange = (await connection.channel()).default_exchange
-            for message in self.read("messages"):
-                queue, body = message.pop("queue"), json.dumps(message.pop("body")).encode()
-                await exchange.publish(
-                    aio_pika.Message(
-                        body, delivery_mode=aio_pika.DeliveryMode.PERSISTENT, **message
-                    ),
-                    routing_key=space.prefix + queue,
-                )
-
-
-@pytest.fixture(params=RELEASES, ids=lambda release: release.name)
-async def stored(
-    request: pytest.FixtureRequest,
-    receiver: Receiver,  # before the processes that call it, so that it ends after them
-    fleet: Fleet,
-    space: Space,
-    database: Database,
-) -> Stored:
-    stored = Stored(request.param, receiver)
-    await stored.restore(space, database)
-    if key := stored.responses.get("key"):
-        fleet.http.headers["Authorization"] = f"Bearer {key}"
-    return stored
 
 
 async def _ask(fleet: Fleet, api: RoleProcess, method: str, path: str, **more: Any) -> Any:
@@ -175,7 +72,7 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
             assert await _hash(fleet, api, path) == old["sha256"]
     for path, old in stored.responses["lists"].items():
         await until(partial(_is_as_before, fleet, api, path, old))  # labels once they have an index
-    listed = await _ask(fleet, api, "GET", "/photos")
+    listed = await _ask(fleet, api, "GET", "/photos?limit=200")
     kept = {old["id"] for old in stored.photos.values() if old["status"] != "deleted"}
     assert {item["id"] for item in listed["items"]} == {*kept, *stored.deferred_ids}
     by_people = {"approved", "rejected"}
@@ -367,7 +264,9 @@ async def test_owner_and_job_undo_only_their_own_changes(stored: Stored, fleet: 
 
     async def published_by(action: str, **terms: str) -> set[str]:
         before = await public()
-        job = await _ask(fleet, api, "POST", "/jobs", json={"action": action, "photos": terms})
+        body = {"action": action, "photos": terms, "state": "paused"}
+        job = await _ask(fleet, api, "POST", "/jobs", json=body)
+        await _ask(fleet, api, "POST", f"/jobs/{job['id']}", json={"state": "running"})
         await Client(api.url, stored.responses["key"]).wait_for_job(job["id"])
         return await public() - before
 
@@ -429,12 +328,15 @@ async def test_recover_reads_the_records_of_uploads_and_bans(
 
     environment = space.environment | stored.settings | NO_UNDERSTANDING
     recovered = await run_command("recover", environment=environment)
-    assert recovered.status == 0, recovered
+    # The preset of both photos has today's defaults, so neither becomes public by itself.
+    held = f"{stored.photos['draft']['id']}: held, because its preset 'small' is unknown or has"
+    assert recovered.errors == f"{held} changed\n", recovered
     assert "owner 'eve': banned again" in recovered.output
     api = await fleet.start_api("api", environment=stored.settings)
     for old in lost:
         new = await fleet.status(api, old["id"])
-        for field in ("owner", "preset", "private", "sha256"):
+        assert new["private"]
+        for field in ("owner", "preset", "sha256"):
             assert new[field] == old[field], field
 
 

@@ -5,8 +5,10 @@
 
 import json
 from dataclasses import replace
+from functools import partial
 from hashlib import sha256
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -18,6 +20,7 @@ from support.backups import Library
 from support.owners import Caller, http_session
 from support.servers.processes import Fleet, Space
 from support.snapshots import RESTORE, Server
+from support.waiting import until
 
 
 @pytest.fixture(params=latest_first(since("466932f")))
@@ -74,7 +77,7 @@ async def test_site_keeps_its_keys_gate_and_trash(
 
 
 @pytest.mark.parametrize("home", latest_first(since("543e70e")), indirect=True)
-async def test_site_keeps_its_safeguards_and_its_key_for_visitors(
+async def test_site_keeps_its_gates_and_its_key_for_visitors(
     fleet: Fleet, environment: dict[str, str], keys: dict[str, str]
 ) -> None:
     api = await fleet.start_api("api", environment=environment)
@@ -118,10 +121,36 @@ async def test_backup_is_restored_whole(
         for name, old in contents["photos"].items():
             assert find_changes(old, await admin.json(f"/status/{old['id']}"), name) == []
             statuses[name] = await visitor.status(f"/photos/{old['id']}/320")
-        public = {"public", "covered"} & statuses.keys()  # covers came with 0.9.0
+        public = {"public", "covered", "watermarked"} & statuses.keys()  # earlier sites lack some
         restricted = {"hidden": 403, "rejected": 403, "held": 403}
         assert statuses == {"public": 200, **dict.fromkeys(public, 200), **restricted}
-        renditions = [each for name in public for each in contents["photos"][name]["renditions"]]
+        unchanged = [contents["photos"][name] for name in public - {"watermarked"}]
+        renditions = [each for photo in unchanged for each in photo["renditions"]]
         for rendition in renditions:
             async with visitor.request("GET", rendition["url"].removeprefix(URL)) as response:
                 assert sha256(await response.read()).hexdigest() == rendition["sha256"]
+
+
+@pytest.mark.usefixtures("photos_in_files")
+@pytest.mark.parametrize("home", latest_first(since("7a24534")), indirect=True)
+async def test_backup_is_migrated_although_the_site_has_run_already(
+    fleet: Fleet, space: Space, home: Path, environment: dict[str, str]
+) -> None:
+    photo = json.loads((home / "contents.json").read_text())["photos"]["watermarked"]
+    renditions = {rendition["name"]: rendition for rendition in photo["renditions"]}
+    server = Server(space)
+    for _ in range(2):  # the second restore replaces a database that is migrated
+        await server.run(*RESTORE, "--yes", **environment, RESTIC_CACHE_DIR=f"{home}/cache")
+        api = await fleet.start_api("api", environment=environment)
+        async with http_session() as http:
+            shown = partial(_shown, Caller(http, api.url), renditions)
+            await until(partial(shown, "800", "800-watermarked"))
+            assert await shown("320", "320")
+        await api.terminate()
+        await server.forget_stopped_roles()
+
+
+async def _shown(visitor: Caller, renditions: dict[str, Any], linked: str, expected: str) -> bool:
+    """Return whether the release's URL of the rendition *linked* gives the rendition *expected*."""
+    async with visitor.request("GET", renditions[linked]["url"].removeprefix(URL)) as response:
+        return sha256(await response.read()).hexdigest() == renditions[expected]["sha256"]

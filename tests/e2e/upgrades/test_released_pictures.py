@@ -1,0 +1,176 @@
+"""What visitors get of a release's pictures after the upgrade.
+
+Links to clean pictures with the site's own watermark lead to the watermarked copy. Every other
+public picture keeps its bytes, whatever today's defaults say, and no other picture becomes public.
+"""
+
+import io
+from collections.abc import AsyncIterator
+from dataclasses import replace
+from hashlib import sha256
+from typing import Any
+
+import numpy as np
+import pytest
+from PIL import Image
+
+from photo_pipeline.client import Client
+from released.releases import latest_first, since
+from released.responses import SIGNATURE
+from released.stored import Stored
+from support.owners import Caller, http_session
+from support.purge_api import purge_api
+from support.servers.processes import Fleet, Space
+from support.waiting import until
+
+SINCE_0_11 = pytest.mark.parametrize("stored", latest_first(since("7a24534")), indirect=True)
+REFUSED = "403"
+PROTECTED = {
+    "own_text": {"1280": "1280-watermarked", "800": "800-watermarked"},
+    "own_text_replacing": {"1280": "1280-watermarked", "800": "800-watermarked"},
+    "own_logo": {"1280": REFUSED, "800": "800-watermarked"},
+    "retired_preset": {"800": "800-watermarked"},
+}
+"""What visitors get instead of each clean rendition that a site's own watermark protects."""
+TURNED = ("sideways", "damaged_exif", "clean_aperture", "turned_by_xmp")
+MAX_DIFFERENCE = 8  # of 255; a cover or a crop that moves by one pixel differs by far more
+
+
+@pytest.fixture
+async def anybody() -> AsyncIterator[Caller]:
+    """Yield a caller without credentials, and without a URL yet."""
+    async with http_session() as http:
+        yield Caller(http, "")
+
+
+async def _get(caller: Caller, path: str) -> str:
+    """Return the SHA-256 of the picture at which *path* ends, or else the status."""
+    async with caller.request("GET", path) as response:
+        if response.status != 200:
+            return str(response.status)
+        return sha256(await response.read()).hexdigest()
+
+
+def _hashes(photo: dict[str, Any]) -> dict[str, str]:
+    return {rendition["name"]: rendition["sha256"] for rendition in photo["renditions"]}
+
+
+def _expected_of_links(name: str, photo: dict[str, Any]) -> dict[str, str]:
+    """Return what a visitor must get from each unsigned URL in a release's status document."""
+    results = _hashes(photo) | {REFUSED: REFUSED}
+    expected = {}
+    for rendition in photo["renditions"]:
+        url = SIGNATURE.sub("", rendition["url"])
+        was_public = url == rendition["url"]
+        shown = PROTECTED.get(name, {}).get(rendition["name"], rendition["name"])
+        expected[url] = results[shown] if was_public else REFUSED
+    return expected
+
+
+async def _until_protected(visitor: Caller, stored: Stored) -> None:
+    """Wait until the API has migrated the photos that visitors can see."""
+
+    async def are_protected() -> bool:
+        for name in PROTECTED.keys() & stored.photos.keys():
+            photo = stored.photos[name]
+            if await _get(visitor, f"/photos/{photo['id']}/800") == _hashes(photo)["800"]:
+                return False
+        return True
+
+    await until(are_protected)
+
+
+async def test_links_keep_their_bytes_or_lead_to_the_watermark(
+    stored: Stored, fleet: Fleet, anybody: Caller
+) -> None:
+    api = await fleet.start_api("api", environment=stored.settings)
+    visitor = replace(anybody, url=api.url)
+    await _until_protected(visitor, stored)
+
+    for name, photo in stored.photos.items():
+        expected = _expected_of_links(name, photo)
+        assert {url: await _get(visitor, url) for url in expected} == expected, name
+
+
+@SINCE_0_11
+async def test_clean_pictures_need_a_key_or_a_signature(
+    stored: Stored, fleet: Fleet, anybody: Caller
+) -> None:
+    api = await fleet.start_api("api,workers", environment=stored.settings)
+    visitor = replace(anybody, url=api.url)
+    back_end = replace(visitor, secret=stored.responses["key"])
+    await _until_protected(visitor, stored)
+    photo = stored.photos["own_text"]
+    signed_urls = stored.responses["signed_urls"]
+
+    clean = _hashes(photo)["1280"]
+    assert await _get(back_end, f"/photos/{photo['id']}/1280") == clean
+    assert await _get(visitor, signed_urls["own_text"]) == clean
+    assert await _get(visitor, signed_urls["signed"]) == _hashes(stored.photos["signed"])["inside"]
+
+    sizes = list(stored.folder.glob(f"photos/renditions/*/{photo['id']}/size-*/*"))
+    assert sizes
+    for file in sizes:
+        clean_size = sha256(file.read_bytes()).hexdigest()
+        assert await _get(visitor, f"/photos/{photo['id']}/{file.stem}") != clean_size
+
+
+@SINCE_0_11
+async def test_unfinished_and_trashed_photos_are_protected_too(
+    stored: Stored, fleet: Fleet, space: Space, anybody: Caller
+) -> None:
+    api = await fleet.start_api("api,workers,reconcile", environment=stored.settings)
+    visitor = replace(anybody, url=api.url)
+    back_end = replace(visitor, secret=stored.responses["key"])
+    await _until_protected(visitor, stored)
+    names = ("own_text_in_trash", "own_text_queued", "own_text_replacing", "in_paused_job")
+    ids = {name: stored.photos[name]["id"] for name in names}
+
+    await stored.send_messages(space)
+    await back_end.json(f"/photos/{ids['own_text_in_trash']}/restore", "POST", 202)
+    job_id = stored.responses["paused_job"]
+    await back_end.json(f"/jobs/{job_id}", "POST", json={"state": "running"})
+    await back_end.finished_job(job_id)
+
+    for name, photo_id in ids.items():
+        photo = await fleet.outcome(api, photo_id)
+        assert (photo["status"], photo["preset"]) == ("done", "own-text"), name
+        hashes = _hashes(photo)
+        assert await _get(visitor, f"/photos/{photo_id}/1280") == hashes["1280-watermarked"], name
+        assert await _get(visitor, f"/photos/{photo_id}/320") == hashes["320"], name
+
+
+@SINCE_0_11
+async def test_migration_purges_caches_and_sends_no_event(stored: Stored, fleet: Fleet) -> None:
+    protected_ids = {stored.photos[name]["id"] for name in PROTECTED}
+    async with purge_api() as cdn:
+        settings = stored.settings | {"PHOTO_PURGE_URLS": cdn.url}
+        await fleet.start_api("api,notify,reconcile", environment=settings)
+        await until(lambda: protected_ids <= cdn.purged)
+
+    unchanged = ("default_text", "clean_served", "ungated_flagged", "ungated_animation")
+    assert cdn.purged.isdisjoint(stored.photos[name]["id"] for name in unchanged)
+    events = b"".join(call.body for call in stored.receiver.calls).decode()
+    assert [photo_id for photo_id in protected_ids if photo_id in events] == []
+
+
+async def _pixels(client: Client, photo_id: str) -> np.ndarray:
+    picture = await client.picture(photo_id, "lossless")
+    return np.asarray(Image.open(io.BytesIO(picture)), dtype=int)
+
+
+@SINCE_0_11
+async def test_reprocessing_keeps_cover_and_crop_in_place(stored: Stored, fleet: Fleet) -> None:
+    api = await fleet.start_api("api,resize", environment=stored.settings)
+    client = Client(api.url, stored.responses["key"])
+    for name in TURNED:
+        photo_id = stored.photos[name]["id"]
+        before = await _pixels(client, photo_id)
+
+        await client.reprocess(photo_id, preset="lossless-larger")
+
+        photo = await client.wait(photo_id)
+        assert (photo.status, photo.preset) == ("done", "lossless-larger"), name
+        after = await _pixels(client, photo_id)
+        assert after.shape == before.shape, name
+        assert np.abs(after - before).max() <= MAX_DIFFERENCE, name
