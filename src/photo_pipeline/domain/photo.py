@@ -558,6 +558,8 @@ class Photo(OriginalFile):
             return Access.WITHHELD
         if restriction is Restriction.RESERVED:
             return Access.RESERVED
+        if restriction is Restriction.REDIRECTED:
+            return Access.REDIRECTED
         return Access.SIGNED if self._signs_all else Access.PUBLIC
 
     @property
@@ -569,6 +571,20 @@ class Photo(OriginalFile):
     def has_signed_urls(self) -> bool:
         """Whether some pictures need a signed URL."""
         return self.private or self.preset.signs
+
+    @property
+    def redirects(self) -> bool:
+        """Whether visitors get a watermarked copy in place of some rendition."""
+        return any(self.access(r.name, r.stage) is Access.REDIRECTED for r in self.renditions)
+
+    def public_copy(self, name: str) -> Rendition | None:
+        """Return the watermarked copy of the rendition *name*, if there is one and it is public."""
+        source = name.removesuffix("-blurred")
+        suffix = name.removeprefix(source)  # blurring follows watermarking
+        copy = self.rendition(f"{source}-watermarked{suffix}")
+        if copy and self.access(copy.name, copy.stage) is Access.PUBLIC:
+            return copy
+        return None
 
     @property
     def _signs_all(self) -> bool:

@@ -13,6 +13,7 @@ from PIL.JpegImagePlugin import JpegImageFile, get_sampling
 
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import AUTO, MAX_EFFORT, MAX_QUALITY, QUALITY, Encoding
+from photo_pipeline.domain.presets.quality import SourceQuality
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.imaging import modes
 from photo_pipeline.imaging.containers.chunks import has_palette, is_lossless_webp
@@ -70,21 +71,23 @@ def written_format(encoding: Encoding, image: Image.Image) -> str:
     return "jpeg" if fits and not modes.is_transparent(image) else "png"
 
 
-def like(source: bytes, encoding: Encoding) -> Encoding:
-    """Complete *encoding* with the format of the file *source*, if it names none.
+def like(source: bytes, encoding: Encoding, quality: SourceQuality | None = None) -> Encoding:
+    """Complete *encoding* with the format and the *quality* of the file *source*.
 
     If *encoding* has no settings at all, it also inherits from *source*: quality, chroma, effort
     and progressive mode of a JPEG, losslessness of a WebP, or the palette of a PNG.
     """
-    format_ = sniff(source[:HEAD_BYTES])
-    if encoding.format != AUTO or format_ not in WRITTEN:
+    source_format = sniff(source[:HEAD_BYTES])
+    if source_format is None or source_format not in WRITTEN:
         return encoding
+    format_ = source_format if encoding.format == AUTO else encoding.format
     settings: dict[str, Any] = {}
-    if encoding == Encoding():
-        if format_ == "jpeg":
-            settings = _jpeg_settings(source)
-        elif is_lossless_webp(source) or has_palette(source):
-            return ExactEncoding.model_validate({"format": format_})
+    if encoding == Encoding() and format_ == "jpeg":
+        settings = _jpeg_settings(source)
+    elif encoding == Encoding() and (is_lossless_webp(source) or has_palette(source)):
+        return ExactEncoding.model_validate({"format": format_})
+    elif quality and encoding.quality is None:
+        settings = {"quality": quality.in_format(format_, source_format)}
     return encoding.model_copy(update={"format": format_, **settings})
 
 

@@ -1,6 +1,7 @@
 """Repair the data of earlier releases; docs/operations/upgrade.md has the steps for operators.
 
 module           releases      what it does
+clean_renditions up to 0.11.0  restricts the clean renditions of photos with a site's own watermark
 read_metadata    up to 0.5.0   reads the exposure from stored originals; up to 0.2.0 also the texts
 search_keys      up to 0.2.0   adds missing search keys, and corrects outdated keys
 signing_secret   up to 0.11.0  copies the signing secret of a data folder into the database

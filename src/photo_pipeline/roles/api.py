@@ -22,6 +22,7 @@ from photo_pipeline.broker.dry_run import ask_worker
 from photo_pipeline.broker.listener import listening
 from photo_pipeline.broker.queue_counts import QueueCount, count_messages
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
+from photo_pipeline.migrations.clean_renditions import CleanRenditionsMigration
 from photo_pipeline.roles.api_processes import SharedPort, sharing_port
 from photo_pipeline.roles.health_reports import measure_space
 from photo_pipeline.roles.presets_reload import following_presets_file
@@ -47,9 +48,10 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
     throughput = StageThroughput()
     subscriber_uses = MongoSubscriberUses(resources.database)
     records = MongoPictureRecords(resources.database)
-    served_photos = ServedPhotos(records)
     async with AsyncExitStack() as stack:
         plans = await stack.enter_async_context(following_presets_file(settings, health))
+        migration = CleanRenditionsMigration(resources.database, plans)
+        served_photos = ServedPhotos(records, migration=migration)
         change_feed = await stack.enter_async_context(running_change_feed(resources.stores.photos))
         hint_router = HintRouter(
             resources.stores.photos,
@@ -115,6 +117,8 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         reserve_bytes = http.storage_reserve_bytes
         measuring = measure_space("photos", resources.blobs, reserve_bytes, resources.metrics)
         await stack.enter_async_context(run_in_background(measuring))
+        if shared is None:  # one process is enough
+            await stack.enter_async_context(run_in_background(migration.run()))
         yield api_url
 
 

@@ -1,6 +1,6 @@
 """Copy renditions with a text or a logo on them."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from typing import Annotated, Any, Final, Literal, Self
 
@@ -15,12 +15,20 @@ from pydantic import (
 )
 from pydantic_core import InitErrorDetails
 
+from photo_pipeline.domain.presets.clean_renditions import USUAL_RENDITIONS, default_to_watermark
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.presets.keys import Internal
-from photo_pipeline.domain.presets.metadata import MetadataParameters
+from photo_pipeline.domain.presets.metadata import Group, MetadataParameters
 from photo_pipeline.domain.presets.placeholders import placeholder_values, placeholders
+from photo_pipeline.domain.presets.quality import SourceQuality, source_qualities
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
-from photo_pipeline.domain.presets.stored import LEGACY_WATERMARK_TEXT
+from photo_pipeline.domain.presets.stored import (
+    LEGACY_WATERMARK_TEXT,
+    LEGIBLE_CONTRAST,
+    REDIRECTED,
+    StoredStages,
+    kept_groups,
+)
 from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage, Subject
@@ -43,12 +51,12 @@ from photo_pipeline.imaging.watermark.style import (
     WatermarkStyle,
     check_template,
     marked_name,
-    opacity_warnings,
     placeholder_warnings,
 )
 from photo_pipeline.text.direction import LTR_MARK
 
-RENDITIONS: Final = ("2048", "1280")
+MIN_USUAL_OPACITY: Final = 0.5
+"""A lower opacity asks for a faint watermark, which a legible contrast would prevent."""
 MAX_SHORT_WORD: Final = 12  # in characters; it fits into a line of any usual rendition
 _TEXT_FIELDS: Final = ("text", "fallback_text")
 
@@ -92,13 +100,22 @@ class WatermarkParameters(WatermarkStyle):
     docs/guides/watermarks.md.
     """
 
-    renditions: Annotated[tuple[Marked, ...], Field(max_length=MAX_RENDITIONS)] = RENDITIONS
+    renditions: Annotated[tuple[Marked, ...], Field(max_length=MAX_RENDITIONS)] = USUAL_RENDITIONS
     """The renditions that get a watermarked copy, such as `1280-watermarked`. If the preset has
-    other sizes, the default is its first two renditions."""
-    unmarked: Literal["served", "signed", "withheld"] = "served"
-    """Restricts the original and the renditions without a watermark. With `signed`, they need a
-    signed URL or an API key. With `withheld`, nobody gets them. With `served`, the renditions are
-    public, and the original needs the `read` scope if the API has keys."""
+    other sizes, the default is its first two renditions. The default also has every still
+    rendition above 640 px."""
+    unmarked: Literal["redirected", "served", "signed", "withheld"] = REDIRECTED
+    """Who gets the renditions without a watermark.
+
+    With `redirected`, only those that are smaller than every watermarked one are public. The others
+    need a key or a signed URL, and visitors are redirected to the watermarked copy. With `served`,
+    all are public. With `signed`, all need a signed URL or a key, and so does the original. With
+    `withheld`, nobody gets them or the original.
+    """
+    source_qualities: Internal[Mapping[str, SourceQuality]] = Field(
+        {}, exclude_if=lambda qualities: not qualities
+    )
+    """The qualities that the preset sets for the renditions, and that their copies inherit."""
     placeholder_values: Internal[Mapping[str, str]] = Field(
         {}, exclude_if=lambda values: not values
     )
@@ -166,8 +183,24 @@ class WatermarkParameters(WatermarkStyle):
             raise ValueError(f"set either text or image, not both, for {', '.join(conflicts)}")
         return self
 
+    def completed(self, pictures: Sequence[str], earlier: StoredStages) -> Self:
+        """Add the defaults that depend on other parameters, or on the *earlier* stages."""
+        given = self.model_fields_set
+        update: dict[str, Any] = {}
+        renditions = self.renditions
+        if "renditions" not in given:
+            renditions = default_to_watermark(pictures, earlier)
+        if "contrast" not in given:
+            update["contrast"] = _default_contrast(self.opacity)
+            renditions = tuple(_with_contrast(each, update["contrast"]) for each in renditions)
+        if "text" not in given and Group.CREATOR not in kept_groups(earlier):
+            update["text"] = DEFAULT_FALLBACK
+        update["renditions"] = renditions
+        update["source_qualities"] = source_qualities(earlier, map(_name, renditions))
+        return self.model_copy(update=update)
+
     def preset_warnings(self) -> Iterator[PresetWarning]:
-        """Yield the warnings about unknown placeholders, and about opacities that are raised."""
+        """Yield the warnings about unknown placeholders."""
         tables: dict[str, WatermarkParameters | OwnLook] = {"": self}  # by the prefix of their keys
         for index, rendition in enumerate(self.renditions):
             if isinstance(rendition, OwnLook):
@@ -175,24 +208,20 @@ class WatermarkParameters(WatermarkStyle):
         for (prefix, table), field in product(tables.items(), _TEXT_FIELDS):
             if text := getattr(table, field):
                 yield from placeholder_warnings(f"{prefix}{field}", text)
-        for key, opacity in _opacities_without_contrast(self).items():
-            yield from opacity_warnings(key, opacity)
 
 
-def _opacities_without_contrast(parameters: WatermarkParameters) -> dict[str, float]:
-    """Return the opacities of the renditions for which the preset sets no contrast, by key."""
-    if "contrast" in parameters.model_fields_set:
-        return {}
-    opacities = {}
-    for index, rendition in enumerate(parameters.renditions):
-        look = rendition if isinstance(rendition, OwnLook) else OwnLook(name=rendition)
-        if look.contrast is not None:
-            continue
-        if look.opacity is None:
-            opacities["opacity"] = parameters.opacity
-        else:
-            opacities[f"renditions.{index}.opacity"] = look.opacity
-    return opacities
+def _default_contrast(opacity: float) -> float:
+    return 1.0 if opacity < MIN_USUAL_OPACITY else LEGIBLE_CONTRAST
+
+
+def _with_contrast(rendition: str | OwnLook, common_contrast: float) -> str | OwnLook:
+    """Give a rendition the default contrast of its own opacity, if that is not the common one."""
+    if isinstance(rendition, str) or rendition.opacity is None or rendition.contrast is not None:
+        return rendition
+    contrast = _default_contrast(rendition.opacity)
+    if contrast == common_contrast:
+        return rendition
+    return rendition.model_copy(update={"contrast": contrast})
 
 
 def watermark(inputs: Mapping[str, bytes], parameters: WatermarkParameters) -> Output:
@@ -204,6 +233,7 @@ def watermark(inputs: Mapping[str, bytes], parameters: WatermarkParameters) -> O
         looks(parameters),
         must_mark=_must_mark(parameters),
         photo=_photo_inputs(parameters),
+        qualities=parameters.source_qualities,
     )
 
 
@@ -222,8 +252,8 @@ def check(
 
 
 def _must_mark(parameters: WatermarkParameters) -> bool:
-    """Return whether even an illegible watermark is drawn, as clean pictures are restricted."""
-    return parameters.unmarked != "served"
+    """Return whether even an illegible watermark is drawn, as no clean picture is public."""
+    return parameters.unmarked in ("signed", "withheld")
 
 
 def _photo_inputs(parameters: WatermarkParameters) -> PhotoInputs:
@@ -341,16 +371,6 @@ def _has_coloured_logo(parameters: WatermarkParameters) -> bool:
     return any(read_logo(logo).coloured for logo in logos)
 
 
-def _defaults(earlier: tuple[str, ...]) -> dict[str, Any]:
-    """Choose the default renditions among *earlier*, the pictures of earlier stages."""
-    if set(RENDITIONS) <= set(earlier):
-        return {}  # the field's own default applies
-    renditions = earlier[1:]  # the first picture is the original
-    if not renditions:
-        return {"renditions": earlier}  # watermark the original itself
-    return {"renditions": renditions[: len(RENDITIONS)]}
-
-
 def _reads(parameters: WatermarkParameters) -> tuple[str, ...]:
     return tuple(map(_name, parameters.renditions))
 
@@ -364,7 +384,6 @@ STAGE: Final = Stage(
     parameters=WatermarkParameters,
     transform=watermark,
     reads=_reads,
-    defaults=_defaults,
     writes=_writes,
     withholds=lambda parameters, earlier: earlier if parameters.unmarked == "withheld" else (),
     reserves=lambda parameters, earlier: earlier if parameters.unmarked == "signed" else (),

@@ -338,7 +338,9 @@ def _encode_copies(
     expected = {}
     updated_copies = dict(copies)
     for name, blurred in copies.items():
-        encoding = with_background_in(blurred.gamut, like(inputs[name], parameters.blur_encoding))
+        quality = parameters.source_qualities.get(name)
+        encoding = like(inputs[name], parameters.blur_encoding, quality)
+        encoding = with_background_in(blurred.gamut, encoding)
         metadata = _metadata(inputs[name])
         picture = encode(
             blurred_name(name), blurred.image, encoding, metadata.fields, blurred.gamut

@@ -2,11 +2,13 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, replace
+from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from photo_pipeline.domain.facts.watermark import OWNER_LOGO, USER_TEXTS
 from photo_pipeline.domain.pictures.personal_watermark import logo_digest
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.presets.quality import SourceQuality
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Note, Output, Picture
 from photo_pipeline.imaging.checks.colour_profile import rendition_gamut
@@ -52,13 +54,19 @@ class _WatermarkedCopy(NamedTuple):
 
 
 def watermark(
-    inputs: Mapping[str, bytes], styles: Styles, *, must_mark: bool, photo: PhotoInputs = _NO_INPUTS
+    inputs: Mapping[str, bytes],
+    styles: Styles,
+    *,
+    must_mark: bool,
+    photo: PhotoInputs = _NO_INPUTS,
+    qualities: Mapping[str, SourceQuality] = MappingProxyType({}),
 ) -> Output:
     """Make a watermarked copy of each rendition, named ``<rendition>-watermarked``.
 
     Copies keep size, format, gamut, metadata and gain map, but the gain map is neutral under the
     watermark. The copy of an original is in sRGB, and has only the metadata that renditions keep by
     default. Each copy has a receipt. Unless *must_mark* is set, an illegible watermark is omitted.
+    *qualities* has the quality of each rendition for which the preset sets one.
 
     The fact ``marks`` has, by rendition, the ``tone``, the resulting ``opacity`` and ``contrast``,
     and the ``box`` (left, top, width and height in fractions). ``text`` is the text of the first
@@ -72,7 +80,10 @@ def watermark(
     for name, style in styles.items():
         twin = next((other for other in copies if _are_twins(name, other, inputs, styles)), None)
         if twin is None:
-            copies[name] = _make_copy(name, inputs[name], style, photo, must_mark=must_mark)
+            quality = qualities.get(name)
+            copies[name] = _make_copy(
+                name, inputs[name], style, photo, quality, must_mark=must_mark
+            )
         else:
             picture = replace(copies[twin].picture, name=marked_name(name))
             copies[name] = copies[twin]._replace(picture=picture)
@@ -94,6 +105,7 @@ def _make_copy(
     rendition: bytes,
     preset_style: WatermarkStyle,
     photo: PhotoInputs,
+    quality: SourceQuality | None,
     *,
     must_mark: bool,
 ) -> _WatermarkedCopy:
@@ -105,7 +117,7 @@ def _make_copy(
     style = choice.style
     metadata = _metadata(name, data, photo)
     gamut = _gamut(name, data)
-    encoding = with_background_in(gamut, like(data, style.encoding))
+    encoding = with_background_in(gamut, like(data, style.encoding, quality))
 
     canvas: _Canvas
     if must_mark or is_legible(size, style):

@@ -58,6 +58,7 @@ async def watermarked_crop(
     overrides = style_fields | content_fields
     overrides["renditions"] = (crop.name,)
     overrides["encoding"] = Encoding()
+    overrides["source_qualities"] = {}
     # With this setting, the stage draws the watermark even if the crop is too small to read it.
     overrides["unmarked"] = "withheld"
     if shown_share:  # a part of the first watermark remains, so draw the new one elsewhere

@@ -211,6 +211,26 @@ async def has_key_to_read(request: web.Request, owner: str | None) -> bool:
         caller = await identify(request)
     except AccessError:
         return False
+    return _may_read(caller, owner)
+
+
+async def comes_from_visitor(request: web.Request, owner: str | None) -> bool:
+    """Return whether a request for a picture of *owner* claims no more than a visitor gets.
+
+    A wrong signature or an unknown key is such a claim. Its sender must get an error.
+    """
+    if SIGNATURE in request.query:
+        return False
+    try:
+        caller = await identify(request)
+    except NotAuthenticatedError:
+        return False
+    except AccessError:  # an API without keys refuses other hosts
+        return True
+    return not _may_read(caller, owner)
+
+
+def _may_read(caller: Caller, owner: str | None) -> bool:
     has_read_key = caller is not ANYBODY and bool(caller.scopes & READ.scopes)
     return has_read_key and not caller.is_visitor and caller.owner in (None, owner)
 

@@ -20,6 +20,7 @@ from photo_pipeline.domain.presets.stored import (
     BLUR_FACES,
     StoredStages,
     blur_lists,
+    rendition_bounds,
     rendition_names,
     renditions_to_blur,
     review_stage_parameters,
@@ -35,6 +36,7 @@ _PICTURE_PARAMETERS: Final = (
     "blur_plates",
     "blur_score",
     "blur_encoding",
+    "source_qualities",
     "unblurred",
 )
 """The parameters of ``detect`` that depend on the preset's renditions, or restrict them."""
@@ -158,7 +160,8 @@ def _with_own_stages(new: Preset, own: Preset) -> Preset:
     The withheld pictures of *own* then stay right, without asking the stages again.
     """
     stages = dict(own.stages)
-    if _RESIZE in new.stages and rendition_names(own.stages) == rendition_names(new.stages):
+    has_same_names = rendition_names(own.stages) == rendition_names(new.stages)
+    if _RESIZE in new.stages and has_same_names and not _enlarges_thumbnails(new, own):
         stages[_RESIZE] = new.stages[_RESIZE]
     if _WATERMARK in stages and _WATERMARK in new.stages:
         look = new.stages[_WATERMARK]
@@ -170,13 +173,23 @@ def _with_added_renditions(own: Preset, new: Preset) -> Preset:
     """Return *own* with the renditions of *new*, if that only adds some. They are not public."""
     own_names = rendition_names(own.stages)
     new_names = rendition_names(new.stages)
-    if not own_names or not own_names < new_names:
+    if not own_names or not own_names < new_names or _enlarges_thumbnails(new, own):
         return own
     added = sorted(new_names - own_names)
     return own.changed(
         stages={**own.stages, _RESIZE: new.stages[_RESIZE]},
         withheld=[*own.withheld, *added],
         reserved=[*own.reserved, *added] if _RESIZE in own.reserved_stages else own.reserved,
+    )
+
+
+def _enlarges_thumbnails(new: Preset, own: Preset) -> bool:
+    """Return whether *new* enlarges a clean rendition that *own* serves because it is small."""
+    own_bounds = rendition_bounds(own.stages)
+    return any(
+        name in (own.visitor_renditions or ())
+        and not bounds.fits_into(own_bounds.get(name, bounds))
+        for name, bounds in rendition_bounds(new.stages).items()
     )
 
 

@@ -10,7 +10,9 @@ from photo_pipeline.domain.pictures.edit import EditParameter
 from photo_pipeline.domain.pictures.personal_watermark import DrawnLogo
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.presets.keys import Internal
+from photo_pipeline.domain.presets.quality import SourceQuality, source_qualities
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
+from photo_pipeline.domain.presets.stored import StoredStages
 from photo_pipeline.domain.presets.validation import IN_PRESETS_FILE
 from photo_pipeline.domain.search.terms import MAX_TAG_LENGTH, as_tag
 from photo_pipeline.domain.stage import ORIGINAL, Parameters
@@ -166,6 +168,10 @@ class DetectParameters(Parameters):
     """
     blur_encoding: Encoding = Encoding()
     """How to encode the blurred copies. Default: like the rendition."""
+    source_qualities: Internal[Mapping[str, SourceQuality]] = Field(
+        {}, exclude_if=lambda qualities: not qualities
+    )
+    """The qualities that the preset sets for the renditions, and that blurred copies inherit."""
     unblurred: Literal["signed", "withheld"] = Field(
         "withheld", exclude_if=lambda served: served == "withheld"
     )
@@ -292,6 +298,10 @@ class DetectParameters(Parameters):
     @property
     def _chosen(self) -> tuple[str, ...]:
         return get_args(DetectorName) if self.detectors == _ALL else self.detectors
+
+    def completed(self, _pictures: Sequence[str], earlier: StoredStages) -> Self:
+        qualities = source_qualities(earlier, self.renditions_to_blur)
+        return self.model_copy(update={"source_qualities": qualities})
 
     @property
     def renditions_to_blur(self) -> tuple[str, ...]:

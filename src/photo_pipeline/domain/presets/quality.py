@@ -1,11 +1,12 @@
 """Find the quality that a preset sets for a picture, and convert qualities between formats."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
-from photo_pipeline.domain.presets.encoding import MAX_QUALITY
+from photo_pipeline.domain.presets.encoding import AUTO, MAX_QUALITY
 from photo_pipeline.domain.presets.stored import StoredStages, watermarked_source
+from photo_pipeline.domain.stage import Parameters
 
 EQUAL_QUALITIES: Final = {
     "jpeg": (0, 60, 72, 82, 88, 92, 95, 100),
@@ -21,6 +22,30 @@ class QualityTable(NamedTuple):
     picture: str
     quality: int
     values: Mapping[str, Any]
+
+
+class SourceQuality(Parameters):
+    """The quality that a preset sets for a picture, and the format that the number refers to."""
+
+    quality: int
+    format: str
+
+    def in_format(self, copy_format: str, file_format: str) -> int | None:
+        """Return the equal quality for a copy of the picture, whose file has *file_format*."""
+        own_format = file_format if self.format == AUTO else self.format
+        if not {own_format, copy_format} <= EQUAL_QUALITIES.keys():  # PNG has no quality
+            return None
+        return max(1, equal_quality(self.quality, own_format, copy_format))
+
+
+def source_qualities(stages: StoredStages, names: Iterable[str]) -> dict[str, SourceQuality]:
+    """Return the qualities that the preset sets for the pictures *names*, or for their sources."""
+    qualities = {}
+    for name in names:
+        if table := quality_table(stages, name):
+            format_ = table.values.get("format", AUTO)
+            qualities[name] = SourceQuality(quality=table.quality, format=format_)
+    return qualities
 
 
 def equal_quality(quality: int, from_format: str, to_format: str) -> int:
@@ -53,11 +78,11 @@ def _encoding_tables(stages: StoredStages, name: str) -> Iterator[tuple[str, Map
         yield from _encoding_tables(stages, name.removesuffix("-blurred"))
     elif name.endswith("-watermarked"):
         source = name.removesuffix("-watermarked")
-        yield name, watermark_encoding(stages, source)
+        yield name, _watermark_encoding(stages, source)
         yield from _encoding_tables(stages, source)
 
 
-def watermark_encoding(stages: StoredStages, source: str) -> Mapping[str, Any]:
+def _watermark_encoding(stages: StoredStages, source: str) -> Mapping[str, Any]:
     """Return the encoding of the watermarked copy of the rendition *source*."""
     watermark = stages.get("watermark", {})
     encoding: Mapping[str, Any] = watermark.get("encoding", {})

@@ -22,9 +22,12 @@ from photo_pipeline.domain.presets.stored import (
     rendition_names,
     renditions_to_blur,
     substitute_bounds,
-    unmarked_access,
 )
-from photo_pipeline.domain.presets.visibility import UNWATERMARKED, WATERMARKED_AND_BLURRED
+from photo_pipeline.domain.presets.visibility import (
+    WATERMARKED_AND_BLURRED,
+    Restriction,
+    unmarked_level,
+)
 
 _GATES: Final = (Gate.OFF, Gate.HOLD, Gate.BLOCK)  # weakest first
 
@@ -70,12 +73,18 @@ def _limits_access(new: Preset, old: Preset) -> bool:
         return True
     if old.on_demand and not new.on_demand:
         return True
+    if _redirects_more(new, old):
+        return True
     return any(new.restriction(name) > old.restriction(name) for name in new.withheld)
 
 
 def withholds_more(first: Preset, second: Preset) -> bool:
     """Return whether *second* serves a kind of picture that *first* restricts more."""
-    if _unmarked_level(first) > _unmarked_level(second):  # this covers blurred copies too
+    if unmarked_level(first.stages) > unmarked_level(
+        second.stages
+    ):  # this covers blurred copies too
+        return True
+    if _redirects_more(first, second):
         return True
     for name in first.withheld:
         # *second* may have other renditions, so ask for all pictures of their stage.
@@ -85,8 +94,16 @@ def withholds_more(first: Preset, second: Preset) -> bool:
     return False
 
 
-def _unmarked_level(preset: Preset) -> int:
-    return UNWATERMARKED.get(unmarked_access(preset.stages), 0)
+def _redirects_more(first: Preset, second: Preset) -> bool:
+    """Return whether *first* has a clean rendition that it redirects, and that *second* serves."""
+    if unmarked_level(first.stages) is not Restriction.REDIRECTED:
+        return False
+    if unmarked_level(second.stages) is Restriction.NONE:
+        return True
+    in_both = rendition_names(first.stages) & rendition_names(second.stages)
+    return any(
+        first.restriction(name, "resize") > second.restriction(name, "resize") for name in in_both
+    )
 
 
 def _stage_of(picture: str, preset: Preset) -> str | None:
@@ -101,7 +118,7 @@ def _limits_content(new: Preset, old: Preset) -> bool:
         return True
     if blurs_more(new, old):
         return True
-    if renditions_to_blur(old.stages) and _unmarked_level(new) > _unmarked_level(old):
+    if renditions_to_blur(old.stages) and unmarked_level(new.stages) > unmarked_level(old.stages):
         return True  # *old* withholds the same pictures, but its blurred copies need no watermark
     return bool(surplus_pictures(old, new))
 

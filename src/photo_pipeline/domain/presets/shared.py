@@ -8,9 +8,8 @@ from typing import Any, Final
 
 from photo_pipeline.domain.names import DEFAULT_PRESET, OWN_PRESETS
 from photo_pipeline.domain.presets.overrides import TablePair, tables_to_merge
-from photo_pipeline.domain.presets.preset import Preset, Presets, validate_presets
+from photo_pipeline.domain.presets.preset import Presets, validate_presets
 from photo_pipeline.domain.presets.warnings import PresetWarning
-from photo_pipeline.domain.presets.watermark_warnings import watermark_warnings
 from photo_pipeline.domain.stage import Stage
 from photo_pipeline.errors import InvalidPresetError
 from photo_pipeline.text.user_input import find_word
@@ -40,7 +39,6 @@ def make_site_presets(built_in: Tables, own: Tables, stages: Mapping[str, Stage[
         errors = (_attributed(error, alone.errors, own) for error in result.errors)
         raise InvalidPresetError("; ".join(dict.fromkeys(errors)))
     warnings = _attributed_warnings(result.warnings, alone.warnings, own)
-    warnings += _watermark_warnings(result.presets, merged, own)
     return Presets(
         result.presets,
         warnings,
@@ -48,17 +46,6 @@ def make_site_presets(built_in: Tables, own: Tables, stages: Mapping[str, Stage[
         has_shared_lines=bool(shared),
         gated_by_default=result.gated_by_default,
     )
-
-
-def _watermark_warnings(
-    presets: Mapping[str, Preset], merged: Tables, own: Tables
-) -> Iterable[PresetWarning]:
-    """Return the warnings about the *own* presets, and only one for each key of ``["*"]``."""
-    by_key: dict[str, PresetWarning] = {}
-    for name, table in own.items():
-        for warning in watermark_warnings(presets[name], merged[name], table):
-            by_key.setdefault(warning.key, warning)
-    return by_key.values()
 
 
 def _merged_preset(tables: TablePair) -> Any:

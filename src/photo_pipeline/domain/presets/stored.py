@@ -15,8 +15,12 @@ from photo_pipeline.domain.stage import ORIGINAL
 StoredStages = Mapping[str, Mapping[str, Any]]
 """The type of ``Preset.stages``: the parameters of each stage, by stage name."""
 
-WATERMARK_TEXT: Final = "Photo Pipeline"
-LEGACY_WATERMARK_TEXT: Final = "© Photo Pipeline"  # the default up to 0.3.0
+WATERMARK_TEXT: Final = "© {year} {creator}"
+LEGACY_WATERMARK_TEXT: Final = "© Photo Pipeline"
+LEGACY_WATERMARK_TEXTS: Final = (LEGACY_WATERMARK_TEXT, "Photo Pipeline")
+"""Stored presets have one of these texts if their site had not chosen any."""
+SERVED: Final = "served"
+REDIRECTED: Final = "redirected"
 LEGIBLE_CONTRAST: Final = 3.0
 """A watermark's default contrast, which WCAG 2.2 requires for large text and graphics."""
 BLUR_FACES: Final = "blur_faces"
@@ -87,11 +91,11 @@ def rendition_bounds(stages: StoredStages) -> dict[str, Bounds]:
 def substitute_bounds(stages: StoredStages) -> dict[str, dict[str, Bounds]]:
     """Return the bounds of the copies that stand in for restricted pictures, by stage and name."""
     bounds = rendition_bounds(stages)
-    sources = map(watermarked_source, stages.get("watermark", {}).get("renditions", ()))
+    sources = watermarked_sources(stages)
     watermarked = {f"{name}-watermarked": bounds.get(name, Bounds()) for name in sources}
     bounds |= watermarked
     substitutes = {}
-    if unmarked_access(stages) != "served":
+    if unmarked_access(stages) != SERVED:
         substitutes["watermark"] = watermarked
     if to_blur := renditions_to_blur(stages):
         substitutes["detect"] = {f"{name}-blurred": bounds.get(name, Bounds()) for name in to_blur}
@@ -101,6 +105,12 @@ def substitute_bounds(stages: StoredStages) -> dict[str, dict[str, Bounds]]:
 def watermarked_source(entry: str | Mapping[str, Any]) -> str:
     """Return the name in an *entry* of ``watermark.renditions``."""
     return entry if isinstance(entry, str) else str(entry["name"])
+
+
+def watermarked_sources(stages: StoredStages) -> list[str]:
+    """Return the names of the pictures that get a watermarked copy."""
+    entries = stages.get("watermark", {}).get("renditions", ())
+    return [watermarked_source(entry) for entry in entries]
 
 
 def sets_quality(stages: StoredStages, name: str) -> bool:
@@ -124,8 +134,12 @@ def credentials_choice(stages: StoredStages, name: str) -> Choice:
 
 
 def unmarked_access(stages: StoredStages) -> str:
-    """Return how pictures without a watermark are served: `served`, `signed` or `withheld`."""
-    return str(stages.get("watermark", {}).get("unmarked", "served"))
+    """Return who gets pictures without a watermark. A stored preset may lack the parameter."""
+    return str(stages.get("watermark", {}).get("unmarked", SERVED))
+
+
+def with_unmarked(stages: StoredStages, access: str) -> StoredStages:
+    return {**stages, "watermark": {**stages["watermark"], "unmarked": access}}
 
 
 def analysed_picture(stages: StoredStages) -> str:

@@ -15,7 +15,12 @@ from enum import Enum, IntEnum, auto
 from typing import Final
 
 from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.presets.stored import StoredStages, renditions_to_blur, unmarked_access
+from photo_pipeline.domain.presets.stored import (
+    REDIRECTED,
+    StoredStages,
+    renditions_to_blur,
+    unmarked_access,
+)
 
 
 class Access(Enum):
@@ -26,6 +31,7 @@ class Access(Enum):
 
     PUBLIC = auto()  #: everybody
     SIGNED = auto()  #: clients with a signed URL or an API key, as for all pictures of the photo
+    REDIRECTED = auto()  #: like RESERVED, but other clients are redirected to a watermarked copy
     RESERVED = auto()  #: like SIGNED, but never the source of an on-demand size
     WITHHELD = auto()  #: nobody, whatever the verdict
     HELD = auto()  #: nobody, because moderation has not released what it shows
@@ -33,19 +39,21 @@ class Access(Enum):
 
 
 FOR_NOBODY: Final = (Access.WITHHELD, Access.HELD, Access.PENDING)
-SIGNED_ONLY: Final = (Access.SIGNED, Access.RESERVED)
+NOT_FOR_VISITORS: Final = (Access.REDIRECTED, Access.RESERVED)
+"""The preset keeps these pictures from the public. Documents call both kinds ``reserved``."""
 
 
 class Restriction(IntEnum):
     """How the stages of a preset restrict a picture; a higher value is stricter."""
 
     NONE = 0  #: everybody who gets the photo
-    RESERVED = 1  #: clients with a signed URL or an API key
-    WITHHELD = 2  #: nobody
+    REDIRECTED = 1  #: clients with a signed URL or an API key; others get a watermarked copy
+    RESERVED = 2  #: clients with a signed URL or an API key
+    WITHHELD = 3  #: nobody
 
 
 UNWATERMARKED: Final = {"signed": Restriction.RESERVED, "withheld": Restriction.WITHHELD}
-"""The restriction of pictures without a watermark, by the parameter `unmarked`."""
+"""The restriction of all pictures without a watermark, by the parameter `unmarked`."""
 WATERMARKED_AND_BLURRED: Final = "-watermarked-blurred"  # the end of such a copy's name
 
 
@@ -64,7 +72,7 @@ class Lineage:
         """Give each of the *renditions* of *stage* the strictest restriction of its sources."""
         rendition_levels = []
         for rendition in renditions:
-            sources = _sources(stage, rendition, reads)
+            sources = sources_of(stage, rendition, reads)
             source_levels = (self.pictures.get(name, Restriction.NONE) for name in sources)
             strictest = max(source_levels, default=Restriction.NONE)
             rendition_levels.append(strictest)
@@ -92,7 +100,7 @@ class Lineage:
         return fields
 
 
-def _sources(stage: str, rendition: str, reads: Sequence[str]) -> Sequence[str]:
+def sources_of(stage: str, rendition: str, reads: Sequence[str]) -> Sequence[str]:
     """Return the pictures whose pixels may be in *rendition*.
 
     Only built-in stages are known to make a copy such as ``640-blurred`` from ``640`` alone.
@@ -107,6 +115,29 @@ def stored_restriction(
     if name in reserved:
         return Restriction.RESERVED
     return Restriction.WITHHELD if name in withheld else Restriction.NONE
+
+
+def clean_restriction(
+    picture: str, stage: str | None, parameters: StoredStages, exempt: Collection[str]
+) -> Restriction:
+    """Return the restriction that ``unmarked = "redirected"`` puts on a rendition.
+
+    It applies to all names but the *exempt* ones, because an earlier run may have used other names.
+    A picture without a *stage* is no rendition: the original, the placeholder or an on-demand size.
+    """
+    if stage in (None, "watermark") or unmarked_access(parameters) != REDIRECTED:
+        return Restriction.NONE
+    if picture in exempt or picture.endswith(WATERMARKED_AND_BLURRED):
+        return Restriction.NONE
+    return Restriction.REDIRECTED
+
+
+def unmarked_level(parameters: StoredStages) -> Restriction:
+    """Return the restriction of the largest pictures without a watermark."""
+    access = unmarked_access(parameters)
+    if access == REDIRECTED:
+        return Restriction.REDIRECTED
+    return UNWATERMARKED.get(access, Restriction.NONE)
 
 
 def allows_vector(parameters: StoredStages) -> bool:

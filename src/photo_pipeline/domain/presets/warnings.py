@@ -1,11 +1,12 @@
 """Warnings about presets that are valid, but probably do not do what their author expects."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 
 from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.keys import internal_keys
 from photo_pipeline.domain.presets.stored import (
+    SERVED,
     StoredStages,
     blur_lists,
     renditions_to_blur,
@@ -43,17 +44,21 @@ def stage_warnings(table: Any, parameters: Parameters, location: str) -> Iterato
             yield warning._replace(key=f"{location}.{warning.key}")
 
 
-def blur_warnings(name: str, stages: StoredStages) -> Iterator[PresetWarning]:
+def blur_warnings(
+    name: str, stages: StoredStages, for_visitors: Collection[str]
+) -> Iterator[PresetWarning]:
     """Yield a warning if the preset *name* blurs only pictures that its watermark restricts."""
-    if unmarked_access(stages) == "served":
+    if unmarked_access(stages) == SERVED:
         return
-    if any(rendition.endswith("-watermarked") for rendition in renditions_to_blur(stages)):
+    to_blur = renditions_to_blur(stages)
+    if any(each.endswith("-watermarked") or each in for_visitors for each in to_blur):
         return
     for key in sorted(blur_lists(stages)):
         yield PresetWarning(
             key=f"{name}.detect.{key}",
-            problem="watermark.unmarked restricts all these copies, so no picture is public",
-            remedy='list watermarked renditions, such as "1280-watermarked"',
+            problem="the watermark restricts all these copies, so no picture is public",
+            remedy='list watermarked renditions, such as "1280-watermarked", '
+            "or write watermark = false",
         )
 
 

@@ -156,7 +156,7 @@ def _restricting_run(
     own = PlannedPreset(preset=photo.preset, pipeline=photo.pipeline)
     required_verdict = details.held_as
     reason = HELD
-    if planned is None and details.preset_version != photo.preset.version:
+    if planned is None and not photo.preset.matches_version(details.preset_version):
         required_verdict = required_verdict or Verdict.REVIEW
         reason = UNKNOWN_PRESET.format(details.preset)
     planned = planned or own

@@ -30,8 +30,6 @@ forward_moved_names(__name__)
 MAX_TEXT: Final = 200
 """Wrapped, a text of this length fills half of a picture of 320 px."""
 MAX_CONTRAST: Final = 21.0  # white on black
-MIN_USUAL_OPACITY: Final = 0.5
-"""A lower opacity asks for a faint watermark, which the default contrast prevents."""
 MAX_FONTS: Final = 16  # the fonts are sent to the sandbox with every photo
 DEFAULT_FALLBACK: Final = "© {year}"  # Every photo has a year, so this can always be drawn.
 IMAGE_FILE: Final = FileKey("image_file")
@@ -114,18 +112,6 @@ def placeholder_warnings(key: str, text: str) -> Iterator[PresetWarning]:
     yield PresetWarning(key, problem, remedy)
 
 
-def opacity_warnings(key: str, opacity: float) -> Iterator[PresetWarning]:
-    """Yield a warning if *opacity*, the value of *key*, is too low for the default contrast."""
-    if opacity >= MIN_USUAL_OPACITY:
-        return
-    problem = f"{opacity:g} is raised on most photos, because the default contrast asks for more"
-    remedy = (
-        f"add contrast = 1 to keep the watermark faint, or contrast = {LEGIBLE_CONTRAST:g} to "
-        "keep it legible"
-    )
-    yield PresetWarning(key, problem, remedy)
-
-
 class Tile(Parameters):
     """A pattern of watermarks over the whole picture."""
 
@@ -188,7 +174,8 @@ class WatermarkStyle(Parameters):
     fonts. In a presets file, `font_files` takes their paths instead, relative to the file."""
     text: Text = WATERMARK_TEXT
     """The text. A line break starts a new line, and a long line is wrapped. It can contain the
-    placeholders `{creator}`, `{owner}`, `{copyright}`, `{year}` and `{metadata.KEY}`."""
+    placeholders `{creator}`, `{owner}`, `{copyright}`, `{year}` and `{metadata.KEY}`. If the
+    preset's metadata drop the creator, so does the default text."""
     fallback_text: Text = Field(DEFAULT_FALLBACK, exclude_if=lambda text: text == DEFAULT_FALLBACK)
     """Replaces a text whose placeholders have no value that can be drawn."""
     image: Annotated[Image64 | None, IMAGE_FILE] = None
@@ -204,15 +191,15 @@ class WatermarkStyle(Parameters):
     contrast: Contrast = LEGIBLE_CONTRAST
     """The contrast ratio to reach (WCAG 2.2). Below it, the watermark gets an outline and then more
     opacity. 1 turns this adjustment off. With the default, a coloured logo may stand out by its hue
-    instead."""
+    instead. Default: 3, or 1 if `opacity` is below 0.5."""
     position: Position = "bottom-right"
     """Where the watermark goes."""
     scale: Scale = 0.25
     """The watermark's width, as a share of the picture's width.
 
     For panoramas, that width is capped at four times the height. A watermark is at least 10 px
-    high. A picture that is too small gets no watermark, unless `unmarked` restricts pictures
-    without a watermark.
+    high. A picture that is too small gets no watermark, unless `unmarked` is `signed` or
+    `withheld`.
     """
     margin: Margin = 0.02
     """The distance from the edges, as a share of the picture's shorter side."""
@@ -221,7 +208,6 @@ class WatermarkStyle(Parameters):
     encoding: Encoding = Encoding()
     """How to encode the copies.
 
-    By default, they keep the rendition's format. In a JPEG, only the rows under the watermark
-    change. WebP and AVIF get their default quality. If you set any option but no `format`, the
-    copies inherit only the format.
+    By default, they keep the rendition's format and quality. If you set no option, only the rows
+    under the watermark change in a JPEG.
     """

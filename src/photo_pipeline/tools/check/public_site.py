@@ -4,23 +4,9 @@ These checks run only if PHOTO_PUBLIC_URL names another machine.
 """
 
 from photo_pipeline.domain.moderation import Gate
-from photo_pipeline.domain.names import DEFAULT_PRESET
-from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import Settings
 from photo_pipeline.tools.check.finding import Finding, ok, warning
-
-
-async def check_watermark(settings: Settings) -> Finding:
-    watermark = read_plans(settings).presets.named(DEFAULT_PRESET).stages.get("watermark")
-    if watermark is None:
-        return ok("the preset default has none")
-    if watermark.get("text") != WATERMARK_TEXT:
-        return ok("the preset default has your own")
-    return warning(
-        f'the preset default draws "{WATERMARK_TEXT}" on your photos',
-        "write watermark = false, or your own watermark.text, under [default] in your presets file",
-    )
 
 
 async def check_caching(settings: Settings) -> Finding:

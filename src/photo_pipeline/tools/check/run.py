@@ -98,8 +98,7 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
         yield "formats", partial(processing.check_formats, settings.http)
     yield "access", partial(check_access, settings)
     if leads_to_other_machine(settings.http.public_url.text):
-        if any_preset(settings, lambda _: True):  # otherwise both would repeat the file's error
-            yield "watermark", partial(public_site.check_watermark, settings)
+        if any_preset(settings, lambda _: True):  # otherwise it would repeat the file's error
             yield "caching", partial(public_site.check_caching, settings)
         yield "backup", partial(check_backup, settings)
 

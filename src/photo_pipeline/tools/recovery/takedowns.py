@@ -404,7 +404,7 @@ class TakedownRecovery:
             if not takedowns.lacks_restriction(photo, record):
                 return []
             planned = self._find_preset(details, photo.preset)
-            if planned is None and details.preset_version != photo.preset.version:
+            if planned is None and not photo.preset.matches_version(details.preset_version):
                 self.unknown_presets[photo.id] = details.preset
             label = await label_to_hold(photo, stores.blocklist)
             return restoring.repeated_restriction(photo, record, planned, label)
@@ -428,7 +428,7 @@ class TakedownRecovery:
             planned = PlannedPreset(preset=new, pipeline=self.plans().stages_of(new))
             if new.version == details.preset_version:
                 return planned
-            if own.version == details.preset_version:  # the photo keeps it, so do not search
+            if own.matches_version(details.preset_version):  # the photo keeps it, so do not search
                 return None
             for preset in combinations(new, [own, *presets]):
                 if preset.version == details.preset_version:

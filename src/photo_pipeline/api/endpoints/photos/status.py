@@ -19,7 +19,7 @@ from photo_pipeline.api.contract.parts import EXAMPLES, ID, NO_CACHE, PHOTOS, he
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.visitor_search import ViewQuery, require_public
-from photo_pipeline.domain.document import StatusDocument, may_sign, status_document
+from photo_pipeline.domain.document import StatusDocument, has_signatures, status_document
 from photo_pipeline.domain.photo import Photo, Removal
 from photo_pipeline.domain.removal.trash import as_if_restored
 from photo_pipeline.domain.reports import open_reports
@@ -100,7 +100,7 @@ def _etag(photo: Photo, public_url: PublicUrl) -> str:
     Each such part adds a suffix.
     """
     etag = str(photo.revision)
-    if photo.has_signed_urls and may_sign(photo, public_url):
+    if has_signatures(photo, public_url):
         etag += f"-{public_url.signer.expiry()}"
     if photo.replacement and photo.replacement.status is ReplacementStatus.REFUSED:
         etag += f"-{photo.replacement.at.timestamp():.3f}"

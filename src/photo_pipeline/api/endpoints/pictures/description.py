@@ -9,7 +9,7 @@ from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints.pictures.caching import VERSIONED_CACHE
 from photo_pipeline.api.endpoints.pictures.sending import IGNORED_PARAMETERS
 from photo_pipeline.domain.provenance import TDM_POLICY, TDM_RESERVATION
-from photo_pipeline.http.cache_policy import TAG_HEADERS
+from photo_pipeline.http.cache_policy import PRIVATE_NO_STORE, TAG_HEADERS
 from photo_pipeline.storage.blobs import LINK_VALID_S
 
 IMAGE: Final = {"image/*": {"type": "string", "format": "binary"}}
@@ -49,7 +49,10 @@ def file_responses(
     }
     served = {
         **cached,
-        "Content-Disposition": header("The suggested file name.", 'inline; filename="dogs.jpg"'),
+        "Content-Disposition": header(
+            "The suggested file name. Only the original has the name of the upload.",
+            'inline; filename="photo-1280.jpg"',
+        ),
         "Accept-Ranges": header("Range requests are supported.", "bytes"),
         **headers,
         **_INFO_HEADERS,
@@ -82,6 +85,15 @@ def file_responses(
         ),
     }
 
+
+TO_WATERMARKED_COPY: Final = Response(
+    "The rendition has no watermark, and the request has no credentials.",
+    headers={
+        "Location": header("The watermarked copy.", f"/photos/{PHOTO_ID}/2048-watermarked?v=07ca"),
+        "Cache-Control": header("Caches must not store it.", PRIVATE_NO_STORE.header),
+        **_TAGS,
+    },
+)
 
 CONDITIONAL_HEADERS: Final = (
     in_header(

@@ -13,7 +13,12 @@ import structlog
 from aiohttp import hdrs, web
 
 from photo_pipeline import errors
-from photo_pipeline.api.access.control import caller_of, has_key_to_read, seconds_left
+from photo_pipeline.api.access.control import (
+    caller_of,
+    comes_from_visitor,
+    has_key_to_read,
+    seconds_left,
+)
 from photo_pipeline.api.access.rules import EDIT, PUBLIC, READ_OR_SIGNED, REVIEW, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import ID, PHOTOS, TEXT, header, in_path, in_query
@@ -169,6 +174,7 @@ async def _find_picture(request: web.Request, served: Served, lookup: Lookup) ->
         accepted=request.headers.get(hdrs.ACCEPT, ""),
         lookup=lookup,
         stale=served.stale,
+        is_visitor=partial(comes_from_visitor, request, served.photo.owner),
     )
     return await find_picture(picture_request, served.photo.existing())
 
@@ -253,6 +259,8 @@ API_DOCS[get_rendition] = EndpointDoc(
     "photo). A picture keeps its format if a conversion would enlarge it, or lose an HDR gain map "
     "or Content Credentials. Any picture is immutable with the photo's `picture_version` as "
     f"`{VERSION}`, and an uncropped size also with that of its source rendition.\n\n"
+    "A `reserved` rendition without a watermark needs a key, a token, a session or a signed URL. "
+    "By default, other requests are redirected to its watermarked copy.\n\n"
     "If the preset requires a signed URL for the rendition, its `url` is valid for a limited "
     f"time and has the parameters `{EXPIRY}` and `{SIGNATURE}`. Requests with the `read` scope "
     f"need no signature. {_DATES_NOTE}",
@@ -288,7 +296,8 @@ API_DOCS[get_rendition] = EndpointDoc(
                 required=False,
             )
         },
-    ),
+    )
+    | {307: description.TO_WATERMARKED_COPY},
     errors=(
         *description.FILE_ERRORS,
         *_HELD,

@@ -40,7 +40,7 @@ from photo_pipeline.domain.document import (
 from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import EXTENSION, Credentials
 from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, negotiated_picture
-from photo_pipeline.domain.presets.visibility import Access
+from photo_pipeline.domain.presets.visibility import NOT_FOR_VISITORS, Access
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.domain.views.uncropped import is_uncropped
@@ -51,13 +51,18 @@ from photo_pipeline.urls.signed_urls import SIGNATURE
 _MANIFEST_SUFFIX: Final = f".{EXTENSION}"
 
 
+async def _never() -> bool:
+    return False
+
+
 @dataclass(frozen=True, slots=True)
 class PictureRequest:
     """A request for the picture *name*: ``original``, a rendition or an on-demand size.
 
     *check_credentials* authorizes the request for a picture that is not public, or raises
     InvalidSignatureError or SignatureExpiredError. *accepted* is the ``Accept`` header. *stale* is
-    true if the photo was not read from the primary of MongoDB.
+    true if the photo was not read from the primary of MongoDB. If *is_visitor* returns true, the
+    request for a clean rendition is redirected to the watermarked copy.
     """
 
     request: web.Request
@@ -66,6 +71,7 @@ class PictureRequest:
     accepted: str = ""
     lookup: sizing.Lookup = sizing.Lookup.WAIT
     stale: bool = False
+    is_visitor: Callable[[], Awaitable[bool]] = _never
 
 
 async def find_picture(wanted: PictureRequest, photo: Photo) -> StoredFile:
@@ -118,7 +124,7 @@ def _find_manifest(
         raise errors.UnknownRenditionError(
             f"rendition {rendition.name!r} has no manifest beside it"
         )
-    return manifest_file(photo, rendition, manifest, _cache_policy(request, photo, grant, manifest))
+    return manifest_file(rendition, manifest, _cache_policy(request, photo, grant, manifest))
 
 
 async def _find_size(wanted: PictureRequest, photo: Photo, grant: Grant) -> StoredFile | None:
@@ -178,10 +184,24 @@ async def _authorize(wanted: PictureRequest, photo: Photo, name: str, stage: str
             return Public()
         case Access.SIGNED | Access.RESERVED:
             return await wanted.check_credentials()
+        case Access.REDIRECTED:
+            await _redirect_visitor(wanted, photo)
+            return await wanted.check_credentials()
         case _:
             if photo.signs(name, stage):  # only a client with a signature or key learns the reason
                 await wanted.check_credentials()
             raise _refusal(photo, name, access)
+
+
+async def _redirect_visitor(wanted: PictureRequest, photo: Photo) -> None:
+    """Raise a redirect to the watermarked copy, if there is one and a visitor asks.
+
+    No cache may store the redirect, because the same URL gives a key the clean picture.
+    """
+    copy = photo.public_copy(wanted.name)
+    if copy is not None and await wanted.is_visitor():
+        path = f"{wanted.request.app[PUBLIC_URL].path}/photos/{photo.id}/{copy.name}"
+        raise web.HTTPTemporaryRedirect(f"{path}?{VERSION}={version(copy)}")
 
 
 async def _is_pending_rendition(wanted: PictureRequest, photo: Photo, size: Size) -> bool:
@@ -219,7 +239,7 @@ def _larger_reserved(picture: SizedPicture, size: Size) -> str | None:
     def is_large_enough(rendition: Rendition) -> bool:
         return rendition.width >= (size.width or 0) and rendition.height >= (size.height or 0)
 
-    reserved = (r for r in photo.renditions if photo.access(r.name, r.stage) is Access.RESERVED)
+    reserved = (r for r in photo.renditions if photo.access(r.name, r.stage) in NOT_FOR_VISITORS)
     larger = [r for r in reserved if r.width > picture.source.width and is_uncropped(r, photo)]
     if is_large_enough(picture.source) or not larger:
         return None

@@ -11,15 +11,15 @@ from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE, EXTENSION, Credentials
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.pictures.on_demand import SizedPicture
-from photo_pipeline.domain.presets.stored import blur_lists
-from photo_pipeline.domain.uploads.file_names import with_extension, without_extension
+from photo_pipeline.domain.uploads.file_names import with_extension
 from photo_pipeline.http.cache_policy import CachePolicy
 from photo_pipeline.storage.blobs import safe_name, size_key
 
 UNKNOWN_SIZE: Final = -1
 """The file size of an on-demand picture that has not been looked up in the storage."""
 
-_MAX_STEM_LENGTH: Final = 70  # so that a suffix such as "-1280.jpg" survives safe_name's limit
+_STEM: Final = "photo"
+"""Only the original is named after the upload, because that name may reveal a person or a place."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -83,7 +83,7 @@ def rendition_file(photo: Photo, rendition: Rendition, cache: CachePolicy) -> St
         key=rendition.key,
         sha256=rendition.sha256,
         size=rendition.bytes,
-        name=_download_name(photo, rendition),
+        name=_download_name(rendition),
         content_type=rendition.content_type,
         cache=cache,
         data_mining=photo.data_mining,
@@ -95,34 +95,25 @@ def sized_file(picture: SizedPicture, size: int, cache: CachePolicy) -> StoredFi
         key=size_key(picture),
         sha256=picture.sha256,
         size=size,
-        name=f"{_stem(picture.photo)}-{picture.size.name}.{picture.extension}",
+        name=f"{_STEM}-{picture.size.name}.{picture.extension}",
         content_type=FORMATS[picture.format].content_type,
         cache=cache,
         data_mining=picture.photo.data_mining,
     )
 
 
-def manifest_file(
-    photo: Photo, rendition: Rendition, manifest: Credentials, cache: CachePolicy
-) -> StoredFile:
+def manifest_file(rendition: Rendition, manifest: Credentials, cache: CachePolicy) -> StoredFile:
     return StoredFile(
         key=manifest.key or "",
         sha256=manifest.sha256,
         size=manifest.bytes,
-        name=f"{PurePath(_download_name(photo, rendition)).stem}.{EXTENSION}",
+        name=f"{PurePath(_download_name(rendition)).stem}.{EXTENSION}",
         content_type=CONTENT_TYPE,
         cache=cache,
     )
 
 
-def _download_name(photo: Photo, rendition: Rendition) -> str:
-    """Return ``harbour-1280.jpg`` for the rendition ``1280`` of ``harbour.png``."""
+def _download_name(rendition: Rendition) -> str:
+    """Return a name such as ``photo-1280.jpg``."""
     _, _, stored_name = rendition.key.rpartition("/")
-    return f"{_stem(photo)}-{stored_name}"
-
-
-def _stem(photo: Photo) -> str:
-    is_covered = photo.edit is not None and bool(photo.edit.cover)
-    if is_covered or blur_lists(photo.preset.stages):  # a file is often named after what is hidden
-        return "photo"
-    return without_extension(photo.filename).strip(". ")[:_MAX_STEM_LENGTH] or "photo"
+    return f"{_STEM}-{stored_name}"

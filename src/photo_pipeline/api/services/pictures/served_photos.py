@@ -13,7 +13,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from operator import attrgetter
-from typing import Final, NamedTuple, Self
+from typing import Final, NamedTuple, Protocol, Self
 
 from cachetools import FIFOCache
 from pydantic import model_serializer
@@ -65,6 +65,14 @@ class Served(NamedTuple):
     stale: bool = False
 
 
+class AccessMigration(Protocol):
+    """A migration that restricts pictures, so that it must reach a photo before a request does."""
+
+    def is_due(self, photo: Photo) -> bool: ...
+
+    async def migrate_photo(self, photo_id: str) -> None: ...
+
+
 class _CacheEntry(NamedTuple):
     record: bytes
     revision: int
@@ -80,8 +88,12 @@ class ServedPhotos:
     """Finds photos for picture requests. With a token, it finds only that owner's photos."""
 
     def __init__(
-        self, records: MongoPictureRecords, clock: Callable[[], float] = time.monotonic
+        self,
+        records: MongoPictureRecords,
+        clock: Callable[[], float] = time.monotonic,
+        migration: AccessMigration | None = None,
     ) -> None:
+        self._migration = migration
         self._decode = records.decode
         self._clock = clock
         self._primary = SharedReads("primary", records.read)
@@ -95,7 +107,7 @@ class ServedPhotos:
         served = None
         # An id that cannot be sent to MongoDB would fail the shared read for every request.
         if photo_id.isascii() and len(photo_id) <= _MAX_ID_LENGTH:
-            served = await self._find(photo_id)
+            served = await self._find_migrated(photo_id)
         if served is None or current_owner() not in (None, served.photo.owner):
             raise UnknownPhotoError(f"no photo {photo_id}")
         return served
@@ -116,6 +128,17 @@ class ServedPhotos:
     async def close(self) -> None:
         await self._primary.close()
         await self._secondary.close()
+
+    async def _find_migrated(self, photo_id: str) -> Served | None:
+        served = await self._find(photo_id)
+        if not (served and self._migration and self._migration.is_due(served.photo)):
+            return served
+        if not served.stale:
+            await self._migration.migrate_photo(photo_id)
+            served = await self._find(photo_id)
+        if served and self._migration.is_due(served.photo):
+            raise StoreUnavailableError(NEEDS_PRIMARY)
+        return served
 
     async def _find(self, photo_id: str) -> Served | None:
         try:

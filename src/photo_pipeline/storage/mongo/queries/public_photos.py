@@ -10,6 +10,7 @@ from typing import Final
 from photo_pipeline.domain.moderation import RELEASED
 from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.presets.preset import Serve
+from photo_pipeline.domain.presets.stored import REDIRECTED
 from photo_pipeline.domain.presets.visibility import UNWATERMARKED, WATERMARKED_AND_BLURRED
 from photo_pipeline.domain.stage import EDITED, WIDENED_PALETTE
 from photo_pipeline.storage.mongo.client import Document
@@ -39,7 +40,17 @@ _HAS_WATERMARK: Final[Document] = {
     "$regexMatch": {"input": "$$this", "regex": f"{WATERMARKED_AND_BLURRED}$"}
 }
 
-_IS_PUBLIC_NAME: Final[Document] = {"$cond": [_NEEDS_WATERMARK, _HAS_WATERMARK, True]}
+# The rule of ``clean_restriction``.
+_IS_NOT_REDIRECTED: Final[Document] = {
+    "$or": [
+        {"$ne": ["$preset.stages.watermark.unmarked", REDIRECTED]},
+        {"$eq": ["$$stage.k", "watermark"]},
+        {"$in": ["$$this", _list("$preset.visitor_renditions")]},
+        _HAS_WATERMARK,
+    ]
+}
+
+_IS_PUBLIC_NAME: Final[Document] = {"$cond": [_NEEDS_WATERMARK, _HAS_WATERMARK, _IS_NOT_REDIRECTED]}
 _IS_PUBLIC_STAGE: Final[Document] = {
     "$and": [
         {"$in": ["$$stage.k", _UNRESTRICTED_STAGES]},

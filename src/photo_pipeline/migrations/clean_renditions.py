@@ -1,0 +1,209 @@
+"""Restrict the clean renditions of photos that have the site's own watermark.
+
+Up to release 0.11.0, a preset that named no ``unmarked`` was stored with ``served``. This migration
+gives such a stored preset the default, ``redirected``. It selects presets by their form: they lack
+``visitor_renditions``. So it resumes, and also finds the photos of a restored backup.
+
+The API runs it, because only the presets file says whether the site has chosen ``served``. It goes
+through all photos in the background, and migrates a photo at once if a request asks for a picture.
+"""
+
+import asyncio
+from collections.abc import Mapping
+from typing import Any, Final
+
+import structlog
+from pydantic import ValidationError
+
+from photo_pipeline.domain.changes import PurgeCause
+from photo_pipeline.domain.facts.watermark import OWNER_LOGO
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.presets.clean_renditions import visitor_renditions
+from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.presets.preset import VERSION, Preset
+from photo_pipeline.domain.presets.stored import (
+    LEGACY_WATERMARK_TEXTS,
+    REDIRECTED,
+    SERVED,
+    StoredStages,
+    unmarked_access,
+    with_unmarked,
+)
+from photo_pipeline.domain.removal.trash import SAVED_FIELDS
+from photo_pipeline.errors import RetryableError
+from photo_pipeline.stages import load_all
+from photo_pipeline.storage.mongo.client import (
+    Collection,
+    Database,
+    Document,
+    find_all,
+    find_one,
+    mongo_errors,
+)
+from photo_pipeline.storage.mongo.events.purges import owing_purge
+from photo_pipeline.storage.mongo.long_values import LongValues
+from photo_pipeline.storage.mongo.photo_changes import changed_keys
+from photo_pipeline.storage.mongo.queries.paging import read_pages
+
+log = structlog.get_logger()
+
+PAGE_SIZE: Final = 1000
+PAUSE_S: Final = 0.05  # after each page, so that MongoDB has time for requests
+RETRY_INTERVAL_S: Final = 5.0
+
+_PRESET: Final = "preset"
+_PATHS_IN_PHOTOS: Final = (
+    _PRESET,
+    "candidate.preset",
+    f"{SAVED_FIELDS}.preset",
+    f"{SAVED_FIELDS}.candidate.preset",
+)
+_LOGO: Final = f"stages.watermark.facts.{OWNER_LOGO}"
+_LOGO_PATHS: Final = (_LOGO, f"{SAVED_FIELDS}.{_LOGO}")
+_FIELDS: Final = ("revision", "found_by", "plan", *_PATHS_IN_PHOTOS, *_LOGO_PATHS)
+
+
+def _old_form(path: str) -> Document:
+    """Return the condition that the preset at *path* has the old form, and serves everything."""
+    return {
+        f"{path}.visitor_renditions": None,
+        f"{path}.stages.watermark": {"$exists": True},
+        f"{path}.stages.watermark.unmarked": {"$in": [SERVED, None]},
+    }
+
+
+class CleanRenditionsMigration:
+    """Migrates the presets in photos and in the plans of jobs."""
+
+    def __init__(self, database: Database, plans: Plans) -> None:
+        self._photos = database["photos"]
+        self._jobs = database["jobs"]
+        self._long_values = LongValues(database)
+        self._plans = plans
+        self._stages = load_all()
+
+    def is_due(self, photo: Photo) -> bool:
+        """Return whether *photo* still serves clean renditions that it must restrict."""
+        preset = photo.preset
+        has_owner_logo = bool(photo.watermarking.owner_logo)
+        is_undecided = _is_undecided(preset, has_owner_logo=has_owner_logo)
+        return is_undecided and not self._file_says_served(preset)
+
+    async def migrate_photo(self, photo_id: str) -> None:
+        await self._migrate(self._photos, await find_one(self._photos, {"_id": photo_id}))
+
+    async def run(self) -> None:
+        """Migrate all jobs and photos; wait for MongoDB if it is unavailable."""
+        while True:
+            try:
+                return await self._migrate_all()
+            except RetryableError as error:
+                log.info("migration.interrupted", code=error.code, error=error.message)
+            await asyncio.sleep(RETRY_INTERVAL_S)
+
+    async def _migrate_all(self) -> None:
+        # Jobs come first, because they give their presets to photos.
+        jobs = await self._migrate_each(self._jobs, {"plan": {"$ne": None}})
+        old_photos = {"$or": [_old_form(path) for path in _PATHS_IN_PHOTOS]}
+        photos = await self._migrate_each(self._photos, old_photos)
+        if jobs or photos:
+            log.info("migration.done", migration="clean renditions", photos=photos, jobs=jobs)
+
+    async def _migrate_each(self, collection: Collection, query: Document) -> int:
+        """Migrate the documents that match *query*; return how many have changed."""
+        changed = 0
+        # Filter page by page. Few documents may match, so one query could exceed its time limit.
+        async for page in read_pages(collection, {}, [("_id", 1)], [], size=PAGE_SIZE):
+            in_page = {"_id": {"$in": [each["_id"] for each in page]}}
+            for document in await find_all(collection, in_page | query, list(_FIELDS)):
+                try:
+                    changed += await self._migrate(collection, document)
+                except ValidationError as error:
+                    log.error("migration.unreadable", id=document["_id"], error=str(error))
+            await asyncio.sleep(PAUSE_S)
+        return changed
+
+    async def _migrate(self, collection: Collection, document: Document | None) -> bool:
+        """Migrate all presets of a job or a photo in one update; return whether it had any."""
+        while document is not None:
+            unchanged = {"_id": document["_id"], "revision": document.get("revision")}
+            sets: Document = {}
+            for path in _preset_paths(document):
+                if fields := await self._new_fields(document, path):
+                    sets |= fields
+                    unchanged |= _old_form(path)
+            if not sets:
+                break
+            with mongo_errors():
+                result = await collection.update_one(unchanged, {"$set": sets})
+            if result.matched_count:
+                return True
+            document = await find_one(collection, {"_id": document["_id"]})
+        return False
+
+    async def _new_fields(self, document: Document, path: str) -> Document:
+        """Return the fields to set for the preset at *path*."""
+        stored = _value_at(document, path)
+        if stored is None:
+            return {}
+        preset = Preset.model_validate(stored)
+        has_owner_logo = any(_value_at(document, each) for each in _LOGO_PATHS)
+        if not _is_undecided(preset, has_owner_logo=has_owner_logo):
+            return {}
+        if self._file_says_served(preset):  # record that, because the preset may leave the file
+            return {f"{path}.visitor_renditions": []}
+
+        await self._long_values.attach([{_PRESET: stored}])  # the version covers logos and fonts
+        preset = Preset.model_validate(stored)
+        stages = with_unmarked(preset.stages, REDIRECTED)
+        fields: Document = {
+            f"{path}.stages.watermark.unmarked": REDIRECTED,
+            f"{path}.visitor_renditions": list(visitor_renditions(stages, self._stages)),
+        }
+        redirecting = preset.changed(stages=stages)
+        if VERSION in stored or path == _PRESET:
+            fields[f"{path}.{VERSION}"] = redirecting.version
+        if path == _PRESET:
+            if document.get("found_by"):  # otherwise `search_keys` adds all keys of the photo
+                fields |= changed_keys({_PRESET: redirecting.document()})
+            fields |= owing_purge(utc_now(), PurgeCause.NEW_PICTURES)
+        return fields
+
+    def _file_says_served(self, preset: Preset) -> bool:
+        for current in self._plans.presets:
+            if current.name == preset.name and "watermark" in current.stages:
+                return unmarked_access(current.stages) == SERVED
+        return False
+
+
+def _is_undecided(preset: Preset, *, has_owner_logo: bool) -> bool:
+    """Return whether *preset* has the old form, the site's own watermark, and ``served``."""
+    if preset.visitor_renditions is not None or unmarked_access(preset.stages) != SERVED:
+        return False
+    return has_owner_logo or _has_own_watermark(preset.stages)
+
+
+def _has_own_watermark(stages: StoredStages) -> bool:
+    """Return whether a rendition gets a logo, or another text than "Photo Pipeline"."""
+    watermark = stages.get("watermark", {})
+    for entry in watermark.get("renditions", ()):
+        has_content = isinstance(entry, Mapping) and (entry.get("text") or entry.get("image"))
+        look = entry if has_content else watermark
+        if look.get("image") or look.get("text") not in (None, *LEGACY_WATERMARK_TEXTS):
+            return True
+    return False
+
+
+def _preset_paths(document: Document) -> list[str]:
+    """Return where a job or a photo may have a preset."""
+    plan = document.get("plan")
+    if plan is None:
+        return list(_PATHS_IN_PHOTOS)
+    return ["plan.to.preset", *(f"plan.presets.{name}.preset" for name in plan.get("presets", ()))]
+
+
+def _value_at(document: Document, path: str) -> Any:
+    value: Any = document
+    for key in path.split("."):
+        value = (value or {}).get(key)
+    return value
