@@ -102,6 +102,7 @@ async def test_preserved_copy_stays_until_the_preservation_ends(site, archived: 
 
 async def test_erasure_that_recover_repeats_reaches_the_archive(site, archived: ArchivedSite):
     recovery = replace(takedown_recovery(site.services), stores=archived.stores, had_archive=True)
+    recovery.sources.highest_named_job.return_value = 0
     record = Takedown(subject=site.photo.id, kind=TakedownKind.ERASED_BY_OWNER, at=utc_now())
     await write_takedown(record, site.world.blobs)
     assert await recovery.repeat_all() == 1
