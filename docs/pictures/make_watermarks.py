@@ -8,7 +8,6 @@ import io
 import re
 import sys
 from pathlib import Path
-from secrets import token_hex
 from tempfile import TemporaryDirectory
 from typing import Final
 
@@ -71,7 +70,7 @@ def main() -> None:
         logo.save(Path(folder, "logo.png"))
         presets_file = Path(folder, "presets.toml")
         presets_file.write_text("\n".join(examples))
-        variables = {"PHOTO_PRESETS_FILE": str(presets_file), "PHOTO_SIGNING_SECRETS": token_hex()}
+        variables = {"PHOTO_PRESETS_FILE": str(presets_file)}
         plans = read_plans(read_settings(variables))
     for name, sample in SAMPLE_BY_PRESET.items():
         picture = watermarked(plans.presets.named(name), sample)

@@ -27,7 +27,6 @@ SETTINGS: Final = {
     "PHOTO_HTTP_PORT": "0",
     "PHOTO_HEALTH_PORT": "0",
     # With these two, the web UI looks as it does after `make run`.
-    "PHOTO_TRASH_S": "7d",
     "PHOTO_UNDERSTANDING": "search",
 }
 

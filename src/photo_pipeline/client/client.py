@@ -296,7 +296,7 @@ class Client:
         await self.call("POST", "photos", photo_id, "reprocess", body=body)
 
     async def delete(self, photo_id: Id, *, erase: bool = False) -> Deletion:
-        """Delete a photo. If the service has a trash, the result says until when it is kept there.
+        """Delete a photo. The result says until when the trash keeps it.
 
         *erase* skips the trash, and also removes the file name and the copy in the archive.
         """
@@ -335,7 +335,7 @@ class Client:
     async def empty_trash(self, *, confirm: bool = False, **terms: Unpack[TrashTerms]) -> Job:
         """Start a job that removes the photos in the trash that match all *terms* for good.
 
-        Without terms, it needs *confirm*.
+        Without terms, it needs *confirm*. With an owner's token, call ``delete`` with *erase*.
         """
         return await self._start_job("empty_trash", terms, confirm=confirm)
 

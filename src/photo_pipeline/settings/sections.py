@@ -396,7 +396,8 @@ class ArchiveSettings(Section):
     """The folder of the archive, written like `PHOTO_STORAGE_URL`. An empty value turns the
     archive off. Compose and Kubernetes set a folder if you do not name the variable at all."""
     archive_erase: bool = False
-    """Whether deleting a photo also removes it from the archive."""
+    """Whether a deleted photo also leaves the archive, after the trash. An erased one always does.
+    """
 
 
 class ProcessSettings(Section):
