@@ -253,16 +253,11 @@ async def test_rolling_update_fails_no_request(site: ClusterSite, coffee: str) -
     old = _uids(cluster)
     with _under_load(cluster, coffee) as report:
         started = time.monotonic()
-        cluster.run(cluster.commands("Upgrade and rollback"))
+        cluster.run(cluster.commands("Change", 2))
         show(f"updated after {time.monotonic() - started:.0f} s")
         _wait_for_old_pods(cluster)
     assert not report["failures"]
     assert not old & _uids(cluster)
-    workers = cluster.role_pods()
-    api_created = workers.pop("api")["metadata"]["creationTimestamp"]
-    for pod in workers.values():
-        (ready,) = (each for each in pod["status"]["conditions"] if each["type"] == "Ready")
-        assert ready["lastTransitionTime"] <= api_created
     async with cluster.api() as http:
         await assert_whole(http, report["accepted"])
 

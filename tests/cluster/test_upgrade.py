@@ -47,7 +47,7 @@ async def test_upgrade_and_removal_lose_nothing(tmp_path: Path) -> None:
         (protect,) = blocks("sh", section(page("operations/upgrade-older"), "Kubernetes"))
         cluster.run(cluster.localize(protect))
         cluster.check_out()
-        cluster.run(cluster.commands("Upgrade and rollback").replace("my-photos", TRIAL))
+        cluster.run(cluster.commands("Upgrade", 1).replace("my-photos", TRIAL))
         cluster.attempt(cluster.commands("Single node"), stop_at_error=False)
         async with cluster.api(key) as http:
             await assert_whole(http, [photo_id, await upload(http, "rocket-adobe-rgb.jpg")])

@@ -89,7 +89,7 @@ async def test_new_manifests_keep_settings_key_and_presets(
 
     cluster.check_out()
     _write_overlay(cluster)
-    cluster.run(replace(cluster, manual=MANUAL).commands("Upgrade and rollback"))
+    cluster.run(replace(cluster, manual=MANUAL).commands("Upgrade", 1))
 
     assert {role: _settings_of(cluster, role) for role in ROLES} == settings
     async with cluster.api(key) as http:

@@ -49,7 +49,7 @@ RABBITMQ: Final = {
 KUBE_STATE_METRICS: Final = {
     f"kube_cronjob_{name}": {"cronjob"}
     for name in (
-        *("created", "status_active"),
+        *("info", "created", "status_active"),
         *("status_last_schedule_time", "status_last_successful_time"),
     )
 }

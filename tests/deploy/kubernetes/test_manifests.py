@@ -124,6 +124,20 @@ def test_removing_the_application_keeps_the_data(folder: str) -> None:
         assert "persistentVolumeClaimRetentionPolicy" not in server["spec"]  # the default retains
 
 
+@pytest.mark.parametrize("folder", [*RENDERED, *VARIANTS])
+def test_only_the_servers_of_operators_are_never_pruned(folder: str) -> None:
+    """Their network policies and disruption budgets must stay as long as they do."""
+    script = (DEPLOY / "prune").read_text()
+    kept = set()
+    for resource in render(folder):
+        labels = resource["metadata"].get("labels", {})
+        if labels.get("app.kubernetes.io/part-of") == "photo-pipeline":
+            assert f"{resource['apiVersion']}/{resource['kind']}" in script
+        else:
+            kept.add(resource["metadata"]["name"])
+    assert kept == ({"mongodb", "rabbitmq"} if folder.startswith(PRODUCTION) else set())
+
+
 def test_one_line_names_the_image(tmp_path: Path) -> None:
     copy_deployment(tmp_path)
     name, file = "registry.example:5000/team/photos:9", tmp_path / "deploy/base/image.yml"

@@ -1,10 +1,12 @@
-"""Follow the manual's Kubernetes commands on a real API server: an upgrade deletes no data."""
+"""Follow the manual's Kubernetes commands on a real API server: upgrades, changes and backups."""
 
 import base64
+import json
 import shutil
 from collections.abc import AsyncIterator
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 from uuid import uuid4
 
 import pytest
@@ -18,17 +20,20 @@ from support.deployment.installation import (
     Installation,
     released_manual,
 )
-from support.deployment.manifests import IMAGE
+from support.deployment.manifests import IMAGE, render
 from support.manual import blocks, page, section
 from support.servers.kubernetes_api import kubernetes_api
+from support.waiting import until
 
 VERSION_0_3 = "4f10142"
 VERSION_0_4 = "91d38d4"
 VERSION_0_5 = "a18915e"
-VERSION_0_7 = "466932f"
 (PROTECT,) = blocks("sh", section(page("operations/upgrade-older"), "Kubernetes"))
 DATA = {"Namespace", "photos", "archive"}
 COPIES = ("namespace.yaml", "volumes.yaml")
+PRUNE = "deploy/prune my-photos"
+CORE_KINDS = "configmaps,cronjobs,deployments,hpa,networkpolicies,pvc,services,statefulsets"
+CUSTOM_KINDS = "podmonitors,prometheusrules,scaledobjects,servicemonitors,triggerauthentications"
 
 
 @pytest.fixture(scope="module")
@@ -63,7 +68,10 @@ def _install(cluster: Installation, release: str) -> None:
     unpack(release, code)
     cluster.check_out(code / "deploy")
     manual = (code / "docs/operations/kubernetes.md").read_text()
-    lines = blocks("sh", section(manual, "Single node"))[0].splitlines()
+    if install := blocks("sh", section(manual, "Install")):
+        lines = [*install[1].splitlines(), "kubectl apply -k my-photos"]
+    else:
+        lines = blocks("sh", section(manual, "Single node"))[0].splitlines()
     script = "\n".join(line for line in lines if "kubectl" in line and "port-forward" not in line)
     cluster.run(cluster.localize(script).replace(f"-k {TRIAL}", "-k my-photos"))
 
@@ -77,8 +85,34 @@ def _released_installation(cluster: Installation) -> str:
 def _upgrade(cluster: Installation) -> None:
     """Apply today's manifests, and then prune."""
     cluster.check_out()
-    cluster.run(cluster.commands("Upgrade and rollback", 0))
-    cluster.run(cluster.commands("Upgrade and rollback", 1))
+    cluster.run(cluster.commands("Upgrade", 1))
+    cluster.run(PRUNE)
+
+
+def _change(cluster: Installation, *components: str) -> None:
+    """Apply today's overlay with these *components*."""
+    _write_overlay(cluster, components=[f"../deploy/components/{name}" for name in components])
+    cluster.run(cluster.commands("Change", 2))
+
+
+def _install_today(cluster: Installation, *components: str) -> None:
+    cluster.check_out()
+    cluster.run(cluster.commands("Install", 1))
+    _change(cluster, *components)
+
+
+def _create(cluster: Installation, *objects: Any) -> None:
+    (cluster.folder / "objects.yaml").write_text(yaml.safe_dump_all(objects))
+    cluster.kubectl("create -f objects.yaml")
+
+
+def _objects(cluster: Installation, kinds: str) -> set[str]:
+    """Return the names of the objects that are not being deleted."""
+    return {
+        f"{each['kind']}/{each['metadata']['name']}"
+        for each in cluster.get(kinds)
+        if "deletionTimestamp" not in each["metadata"]
+    }
 
 
 def _data(cluster: Installation) -> dict[str, str]:
@@ -92,21 +126,6 @@ def _data(cluster: Installation) -> dict[str, str]:
     }
 
 
-def _trash_s(cluster: Installation) -> str | None:
-    return _setting(cluster, "api", "PHOTO_TRASH_S")
-
-
-def _setting(cluster: Installation, role: str, name: str) -> str | None:
-    """Return the setting *name* that a pod of *role* would get."""
-    maps = {each["metadata"]["name"]: each["data"] for each in cluster.get("configmaps")}
-    (deployment,) = cluster.get(f"deployment {role}")
-    (container,) = deployment["spec"]["template"]["spec"]["containers"]
-    variables = {}
-    for source in container["envFrom"]:
-        variables |= maps.get(source["configMapRef"]["name"], {})
-    return variables.get(name)
-
-
 @pytest.mark.long
 @pytest.mark.parametrize("release", [VERSION_0_3, VERSION_0_4])
 def test_upgrade_with_prune_keeps_the_data(cluster: Installation, release: str) -> None:
@@ -114,11 +133,9 @@ def test_upgrade_with_prune_keeps_the_data(cluster: Installation, release: str) 
     before = _data(cluster)
     assert set(before) == DATA
 
-    # Without the protection, the same upgrade would delete everything.
+    # Without the protection, pruning would delete the photos.
     cluster.check_out()
-    prune = cluster.commands("Upgrade and rollback", 1).strip()
-    unprotected = cluster.run(f"{prune} --dry-run=server")
-    assert f"namespace/{cluster.namespace} pruned" in unprotected
+    unprotected = cluster.run(f"{PRUNE} --dry-run=server")
     assert "persistentvolumeclaim/photos pruned" in unprotected
 
     cluster.run(cluster.localize(PROTECT))
@@ -129,10 +146,9 @@ def test_upgrade_with_prune_keeps_the_data(cluster: Installation, release: str) 
     for thing in cluster.get(f"namespace/{cluster.namespace} pvc/photos pvc/archive"):
         assert thing["metadata"]["annotations"] == expected["annotations"]
 
-    # Repeating the installation neither turns on the trash nor ends the protection.
+    # Repeating the installation does not end the protection.
     cluster.attempt(_released_installation(cluster), stop_at_error=False)
-    assert _trash_s(cluster) is None
-    cluster.run(prune)
+    cluster.run(PRUNE)
     cluster.run(cluster.commands("Remove"))
     assert _data(cluster) == before
 
@@ -145,10 +161,6 @@ def test_upgrade_since_0_5_needs_no_protection(cluster: Installation, release: P
     assert set(before) == DATA
     _upgrade(cluster)
     assert _data(cluster) == before
-    assert _trash_s(cluster) == "604800"
-    # The upgrade keeps what the release has installed. Owners take turns since 0.7.0.
-    max_queued = "10" if release in since(VERSION_0_7) else None
-    assert _setting(cluster, "api", "PHOTO_OWNER_MAX_QUEUED") == max_queued
 
 
 @pytest.mark.long
@@ -177,23 +189,111 @@ def test_copies_can_leave_the_overlay(cluster: Installation) -> None:
     assert _data(cluster) == before
 
 
-@pytest.mark.long
-def test_installation_without_a_folder_has_a_trash_and_survives_prune(
-    cluster: Installation,
-) -> None:
-    cluster.check_out()
-    cluster.run(_released_installation(cluster))
-    assert _trash_s(cluster) == "604800"
-    cluster.run(cluster.commands("Upgrade and rollback", 1))
-    assert set(_data(cluster)) == DATA
-    assert _trash_s(cluster) == "604800"
-    for role in ("api", "reconcile"):
-        assert _setting(cluster, role, "PHOTO_OWNER_MAX_QUEUED") == "10"
+def test_upgrade_first_stops_every_role_and_command(cluster: Installation) -> None:
+    _install_today(cluster, "site", "backup")
+    cluster.kubectl("create job nightly --from cronjob/photo-backup")
+    roles = {each["metadata"]["uid"] for each in cluster.get("deployments")}
+    servers = cluster.get("statefulsets")
 
-    settings = {"name": "photo-pipeline", "behavior": "merge", "literals": ["PHOTO_TRASH_S=0"]}
-    _write_overlay(cluster, configMapGenerator=[settings])
     _upgrade(cluster)
-    assert _trash_s(cluster) == "0"
+
+    restarted = {each["metadata"]["uid"] for each in cluster.get("deployments")}
+    assert len(restarted) == len(roles)
+    assert restarted.isdisjoint(roles)
+    assert not cluster.get("jobs,pods")
+    assert cluster.get("statefulsets") == servers
+
+
+def test_dropped_components_leave_nothing_behind(cluster: Installation) -> None:
+    """The cluster lacks the kinds of KEDA and Prometheus at first."""
+    _install_today(cluster)
+    plain = _objects(cluster, CORE_KINDS)
+    data = _data(cluster)
+    _change(cluster, "s3", "pgvector", "site", "backup")
+    assert "NetworkPolicy/roles-to-s3" in _objects(cluster, CORE_KINDS)
+    _change(cluster)
+    assert _objects(cluster, CORE_KINDS) == plain
+
+    _define_custom_kinds(cluster)
+    _change(cluster, "autoscaling", "monitoring", "tls")
+    _create(cluster, _autoscaler_of_keda(cluster))
+    cluster.run(PRUNE)
+    assert {each["metadata"]["name"] for each in cluster.get("hpa")} == {"api", "keda-hpa-resize"}
+    cluster.kubectl("delete hpa keda-hpa-resize")
+
+    _change(cluster)
+    assert _objects(cluster, f"{CORE_KINDS},{CUSTOM_KINDS}") == plain
+    assert _data(cluster) == data
+
+
+def _define_custom_kinds(cluster: Installation) -> None:
+    """Let the server store the objects of KEDA and Prometheus, whatever their content."""
+    objects = render("base + autoscaling + monitoring")
+    versions = {each["kind"]: each["apiVersion"] for each in objects}
+    schema = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
+    for kind, api_version in versions.items():
+        plural = f"{kind.lower()}s"
+        if plural not in CUSTOM_KINDS.split(","):
+            continue
+        group, name = api_version.split("/")
+        version = {"name": name, "served": True, "storage": True}
+        definition = {
+            "apiVersion": "apiextensions.k8s.io/v1",
+            "kind": "CustomResourceDefinition",
+            "metadata": {"name": f"{plural}.{group}"},
+            "spec": {
+                "group": group,
+                "scope": "Namespaced",
+                "names": {"kind": kind, "plural": plural},
+                "versions": [version | {"schema": {"openAPIV3Schema": schema}}],
+            },
+        }
+        _create(cluster, definition)
+    cluster.run(f"until kubectl get {CUSTOM_KINDS}; do :; done")
+
+
+def _autoscaler_of_keda(cluster: Installation) -> dict[str, Any]:
+    """Return an autoscaler with the labels and annotations of its ScaledObject, as KEDA does."""
+    (scaled,) = cluster.get("scaledobject resize")
+    labels = {"app.kubernetes.io/managed-by": "keda-operator", **scaled["metadata"]["labels"]}
+    annotations = scaled["metadata"]["annotations"]
+    return {
+        "apiVersion": "autoscaling/v2",
+        "kind": "HorizontalPodAutoscaler",
+        "metadata": {"name": "keda-hpa-resize", "labels": labels, "annotations": annotations},
+        "spec": {"scaleTargetRef": {"kind": "Deployment", "name": "resize"}, "maxReplicas": 2},
+    }
+
+
+async def test_backup_is_repeated_only_after_a_disruption(cluster: Installation) -> None:
+    """The real controller runs the Job, and the test ends its pods in the place of a node."""
+    _install_today(cluster, "site", "backup")
+    cluster.kubectl("create job nightly --from cronjob/photo-backup")
+
+    def waiting_pods() -> list[Any]:
+        return cluster.get("pods --field-selector status.phase=Pending")
+
+    def has_failed() -> bool:
+        (job,) = cluster.get("job nightly")
+        return "Failed" in {each["type"] for each in job["status"].get("conditions", [])}
+
+    def end(pod: Any, exit_status: int, *conditions: str) -> None:
+        container = {"name": "photo-pipeline", "state": {"terminated": {"exitCode": exit_status}}}
+        status = {
+            "phase": "Failed",
+            "conditions": [{"type": each, "status": "True"} for each in conditions],
+            "containerStatuses": [container],
+        }
+        patch = json.dumps({"status": status})
+        cluster.kubectl(f"patch pod {pod['metadata']['name']} --subresource status -p '{patch}'")
+
+    (first,) = await until(waiting_pods, interval_s=1)
+    end(first, 143, "DisruptionTarget")
+    (second,) = await until(waiting_pods, interval_s=1)
+    end(second, 1)
+
+    await until(lambda: has_failed() or waiting_pods(), interval_s=1)
+    assert not waiting_pods()
 
 
 def test_make_secret_works_as_in_the_manual_of_0_3(cluster: Installation) -> None:

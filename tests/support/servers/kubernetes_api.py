@@ -1,4 +1,4 @@
-"""Run a real Kubernetes API server and etcd on 127.0.0.1, without controllers or nodes."""
+"""Run a real Kubernetes API server and etcd on 127.0.0.1, with a few controllers and no node."""
 
 import json
 import os
@@ -17,6 +17,7 @@ from support.servers.ports import own_ports
 from support.waiting import until
 
 START_S = 240
+CONTROLLERS = ("garbagecollector", "job", "serviceaccount")
 
 KUBECTL = """#!/bin/sh
 # No pod starts without nodes, so do not wait for one.
@@ -72,7 +73,16 @@ async def kubernetes_api(folder: Path) -> AsyncIterator[dict[str, str]]:
                     return False
 
             await until(ready, within_s=START_S, interval_s=0.5)
-        yield _client_variables(folder, url, token)
+        variables = _client_variables(folder, url, token)
+        controller_options = {
+            "kubeconfig": variables["KUBECONFIG"],
+            "controllers": ",".join(CONTROLLERS),
+            "leader-elect": "false",
+            "secure-port": 0,
+        }
+        controllers = server_program.with_name("kube-controller-manager")
+        with _running(controllers, controller_options, folder):
+            yield variables
 
 
 @contextmanager
