@@ -101,7 +101,7 @@ def _assert_no_warning(cluster: Installation) -> dict[str, Any]:
 
 def test_check_reports_the_site_without_a_warning(site: ClusterSite) -> None:
     checks = _assert_no_warning(site.cluster)
-    assert {"watermark", "gate", "trash", "backup"} <= set(checks)
+    assert {"watermark", "gate", "backup"} <= set(checks)
     assert site.provider.heartbeats(site.name) == 1
 
 
@@ -295,7 +295,8 @@ async def test_restore_of_a_running_site_needs_consent_and_keeps_takedowns(
         assert await status_of(http, f"/photos/{coffee}/320", "") == 200
 
     output = cluster.run(f"{restore} --yes")
-    assert "lacks the" not in output  # neither the photos nor the archive
+    assert "Unless the photo storage has survived" in output
+    assert "archive --missing" not in output
     site.publish()
     async with cluster.api() as http:
         await assert_whole(http, [coffee, later])
@@ -334,7 +335,7 @@ async def test_lost_cluster_is_restored_from_the_nightly_backup(
     output = cluster.run(restore)
     show(output)
 
-    assert "archive --missing" in output
+    assert f"run-job -n {cluster.namespace} archive --missing" in output
     assert files == {name: (site.folder / name).read_bytes() for name in files}
     with site.visitor() as visit:
         assert visit(f"/photos/{coffee}/320") == 0

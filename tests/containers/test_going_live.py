@@ -36,9 +36,7 @@ from support.waiting import until
 PAGE = page("start/going-live")
 INSTALL, LOCAL, GO_PUBLIC, LOOK, UP, OTHER_COMMANDS, REHEARSE, RESTORE, PUBLISH = blocks("sh", PAGE)
 (IMPORT,) = re.findall(r".* submit .*", OTHER_COMMANDS)
-NEW_ARCHIVE, FILL_ARCHIVE = re.findall(
-    r"`(PHOTO_ARCHIVE_URL=.*?|\S+ archive --missing)`", page("operations/containers")
-)
+(FILL_ARCHIVE,) = re.findall(r"`(\S+ archive --missing)`", page("operations/containers"))
 
 _, REPOSITORY, PUBLIC = blocks("ini", PAGE)
 (RESTORE_VOLUMES,) = re.findall(r"`(\S+ recover --from-backup latest)`", PAGE)
@@ -151,7 +149,7 @@ async def check_status(machine: Machine) -> None:
     assert re.search(r"^api +Up .*\(healthy\)", status, flags=re.MULTILINE), status
     report = await machine.shell("./photo-pipeline check")
     show(report)
-    subjects = {"access", "safeguards", "watermark", "gate", "trash", "backup"}
+    subjects = {"access", "safeguards", "watermark", "gate", "backup"}
     warnings = report.partition("\nwarnings: ")[2].strip().split(", ")
     assert subjects.isdisjoint(warnings)
     assert re.search(r"^backup +ok ", report, flags=re.MULTILINE)  # only a public site is checked
@@ -251,9 +249,8 @@ async def lose_archive(machine: Machine, new_folder: Path, photo_id: str) -> Non
     await machine.shell("./photo-pipeline backup")
     await lose_server(machine, new_folder)
 
-    assert "PHOTO_ARCHIVE_URL" in await machine.refusal(RESTORE)
-    await machine.shell(f"echo {NEW_ARCHIVE} >>site/settings.env")
-    await machine.shell(RESTORE + FILL_ARCHIVE)
+    assert FILL_ARCHIVE in await machine.shell(RESTORE)
+    await machine.shell(FILL_ARCHIVE)
     await until(is_archived, within_s=120, interval_s=1)
 
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 from cyclopts import App, Parameter
 
 from photo_pipeline.cli import report_errors, stop_at_sigterm
-from photo_pipeline.cli.arguments import app, format_error
+from photo_pipeline.cli.arguments import Flag, app, format_error
 from photo_pipeline.tools.site_folder import PHOTOS_VOLUME
 
 if TYPE_CHECKING:
@@ -75,14 +75,6 @@ def fetch_site() -> None:
 
 
 @steps.command
-def after_restore() -> None:
-    """Print what the operator must do before visitors return."""
-    from photo_pipeline.tools.site.installation import steps_after_restore
-
-    print(steps_after_restore())  # noqa: T201  # the result
-
-
-@steps.command
 def prepare() -> None:
     """Write .env.new from the settings; standard input has the names that the shell exports."""
     from photo_pipeline.tools.site import preparation
@@ -137,26 +129,45 @@ def refuse_lost_data() -> None:
 
 
 @steps.command
-def refuse_two_servers() -> None:
-    """Refuse to choose a snapshot if two servers have kept backing up the site."""
-    from photo_pipeline.cli.environment import run_async
-    from photo_pipeline.tools.backup.repository import Repository
-    from photo_pipeline.tools.site import lost_data
+def restore(
+    *,
+    snapshot: Annotated[str | None, Parameter(alias="--from-backup")] = None,
+    yes: bool = False,
+    database_only: Flag = False,
+    preset: str | None = None,
+    skip_job: Annotated[list[int] | None, Parameter(negative=())] = None,
+    skip_deletions: str | None = None,
+    kubernetes: tuple[str, str] | None = None,
+) -> int:
+    """Restore the database and the photos, and print the next steps.
 
-    snapshots = run_async(Repository.from_environment().snapshots())
-    lost_data.refuse_two_servers(snapshots)
+    *kubernetes* is a cluster's namespace and overlay. The other options are those of recover.
+    """
+    import os
 
+    from photo_pipeline.cli.environment import run_interruptible, set_up
+    from photo_pipeline.tools.recovery.skipping import parse_period
+    from photo_pipeline.tools.site.compose_files import OPTIONS
+    from photo_pipeline.tools.site.next_steps import Platform
+    from photo_pipeline.tools.site.restore import restore_site
 
-@steps.command
-def has_backed_up_storage() -> int:
-    """Succeed if the photo storage is still the one of the latest snapshot."""
-    from photo_pipeline.cli.environment import run_async, set_up
-    from photo_pipeline.tools.backup.repository import Repository
-    from photo_pipeline.tools.site.lost_data import is_storage_lost
-
-    storage_url = set_up(quiet=True).store.storage_url
-    snapshots = run_async(Repository.from_environment().snapshots())
-    return 1 if run_async(is_storage_lost(storage_url, snapshots)) else 0
+    if kubernetes:
+        platform = Platform.kubernetes(*kubernetes)
+    else:
+        platform = Platform.docker(os.environ.get(OPTIONS, ""))
+    period = None if skip_deletions is None else parse_period(skip_deletions)
+    restoring = restore_site(
+        set_up(quiet=True),
+        platform,
+        snapshot,
+        yes=yes,
+        database_only=database_only,
+        preset=preset,
+        skip_deletions=period,
+        skip_jobs=skip_job or (),
+    )
+    status = run_interruptible(restoring)
+    return WITH_PROBLEMS if status == 1 else status
 
 
 @steps.command(help_flags=())
@@ -260,21 +271,9 @@ def unpack() -> None:
 @steps.command
 def print_site() -> None:
     """Print the files of a lost site as a tar archive; standard input has its backup.env."""
-    from photo_pipeline.tools.site import cluster
+    from photo_pipeline.tools.site.restore import pack_site
 
-    cluster.pack_site(_read_backup_settings(), sys.stdout.buffer)
-
-
-@steps.command
-def restore_cluster(
-    *, snapshot: str | None = None, yes: Annotated[bool, Parameter(negative=())] = False
-) -> int:
-    """Restore the database and the photos of a site in Kubernetes."""
-    from photo_pipeline.cli.environment import run_interruptible, set_up
-    from photo_pipeline.tools.site import cluster
-
-    status = run_interruptible(cluster.restore_cluster(set_up(quiet=True), snapshot, yes=yes))
-    return WITH_PROBLEMS if status == 1 else status
+    pack_site(_read_backup_settings(), sys.stdout.buffer)
 
 
 def _read_backup_settings() -> "EnvFile":

@@ -8,7 +8,9 @@ import pytest
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.tools.site.clone import DOT_ENV, SETTINGS, DotEnv
+from photo_pipeline.tools.site.compose_files import OPTIONS
 from photo_pipeline.tools.site.env_file import EnvFile
+from photo_pipeline.tools.site.next_steps import Platform
 from photo_pipeline.tools.site.preparation import prepare
 from support.deployment.containers import copy_deployment, read_compose
 from support.deployment.recorded_clone import apply_settings, new_clone
@@ -208,7 +210,7 @@ def test_backup_of_0_8_0_is_restored_with_its_options(old_site: Path, tmp_path: 
     saved = shutil.copy(old_site / "site/backup.env", tmp_path)
     new = new_clone(tmp_path / "new")
 
-    result = new.succeed(
+    new.succeed(
         f"./photo-pipeline install --from-backup {saved}", BACKED_UP_SITE=str(old_site / "site")
     )
 
@@ -218,4 +220,5 @@ def test_backup_of_0_8_0_is_restored_with_its_options(old_site: Path, tmp_path: 
     assert "ports" not in after["mongo"]  # the address was the lost server's
     assert after["rabbitmq"]["image"].endswith(":4.4-management")
     assert read_compose(folder=new.folder)["name"] == "photo-pipeline"
-    assert "this server makes no backups" in result.output
+    own_steps = Platform.docker(EnvFile.read(new.folder / SETTINGS).get(OPTIONS)).own_steps
+    assert "this server makes no backups" in own_steps[-1]

@@ -36,6 +36,7 @@ ONLY_READS = re.compile(
     r" (config|version|ps|images|inspect|info|ready|is-local|check-ports|check-shell|preflight)\b"
 )
 HEAD = "git rev-parse HEAD"
+RESTORE_STEP = "*site_steps backup restore"  # without a chosen snapshot
 
 
 def test_install_without_defaults_writes_the_safeguards_of_0_9(tmp_path: Path) -> None:
@@ -197,17 +198,17 @@ def test_restore_publishes_nothing_before_up(clone: RecordedClone, tmp_path: Pat
     new = new_clone(tmp_path / "new")
     restore = "./photo-pipeline install --from-backup '../my backup.env'"
 
-    failed = new.run(restore, FAIL_AT="*recover*", BACKED_UP_SITE=str(clone.folder / "site"))
+    failed = new.run(restore, FAIL_AT=RESTORE_STEP, BACKED_UP_SITE=str(clone.folder / "site"))
     assert failed.status
     assert "the restore is unfinished" in new.run(UP).output  # or an empty site would be backed up
-    result = new.succeed(restore, FAIL_AT="*recover*", FAIL_WITH=str(site_steps.WITH_PROBLEMS))
+    result = new.succeed(restore, FAIL_AT=RESTORE_STEP, FAIL_WITH=str(site_steps.WITH_PROBLEMS))
 
     started = result.calls[result.position("compose up")].split()
     assert "api" in started
     assert (new.state / "address").read_text() == "127.0.0.2\n"  # no proxy of the host calls it
     assert {"caddy", "nightly"}.isdisjoint(started)
     assert "finish the restore first" in new.run(UPGRADE).output
-    assert "Ban, reject, hide, cover and delete again" in result.output
+    assert "Take the steps that the restore has printed" in result.output
     assert new.services().keys() == clone.services().keys()
     assert (new.folder / "site/backup.env").read_bytes() == Path("site/backup.env").read_bytes()
     assert digest_of(lost_key) not in {key.digest for key in read_keys(new.folder / KEYS)}
@@ -216,34 +217,28 @@ def test_restore_publishes_nothing_before_up(clone: RecordedClone, tmp_path: Pat
 def test_restore_waits_for_a_choice_between_two_servers(clone: RecordedClone, tmp_path: Path):
     new = new_clone(tmp_path / "new")
     restore = f"./photo-pipeline install --from-backup '{clone.folder}/site/backup.env'"
-    variables = {"BACKED_UP_SITE": str(clone.folder / "site"), "FAIL_AT": "*refuse-two-servers"}
+    variables = {"BACKED_UP_SITE": str(clone.folder / "site"), "FAIL_AT": RESTORE_STEP}
 
     refused = new.run(restore, **variables)
     assert refused.status
-    assert "refuse-two-servers" in refused.calls[-1]
+    assert refused.calls[-1].endswith("backup restore")
     assert new.run(f"{restore} --snapshot").status == 2
 
-    assert new.succeed(f"{restore} --snapshot 1a", **variables).position("--from-backup 1a")
+    assert new.succeed(f"{restore} --snapshot 1a", **variables).position("restore --snapshot 1a")
     new.succeed(f"{restore} --snapshot=1a")
     assert "recover --from-backup 2b --yes" in new.run(f"{restore} --snapshot 2b").output
 
 
-@pytest.mark.parametrize("is_lost", [False, True])
-def test_takedowns_must_be_repeated_only_if_the_bucket_was_lost(
-    clone: RecordedClone, tmp_path: Path, is_lost: bool
+def test_failed_restore_into_a_bucket_names_the_remedy(
+    clone: RecordedClone, tmp_path: Path
 ) -> None:
     clone.add_settings("PHOTO_STORAGE_URL=s3://photos")
     new = new_clone(tmp_path / "new")
     restore = f"./photo-pipeline install --from-backup '{clone.folder}/site/backup.env'"
-    site = str(clone.folder / "site")
-    if is_lost:  # the first attempt fails after it has filled the bucket
-        failed = new.run(restore, BACKED_UP_SITE=site, FAIL_AT="*site_steps backup [hr][ae][sc]*")
-        assert "name another in site/settings.env" in failed.output
 
-    output = new.succeed(restore, BACKED_UP_SITE=site).output
+    failed = new.run(restore, BACKED_UP_SITE=str(clone.folder / "site"), FAIL_AT=RESTORE_STEP)
 
-    assert ("Ban, reject, hide, cover and delete again" in output) is is_lost
-    assert "Stop here if you have only tried the restore" in output
+    assert "name another in site/settings.env" in failed.output
 
 
 def test_only_the_backups_mount_the_copy_of_the_bucket(clone: RecordedClone) -> None:
@@ -343,15 +338,19 @@ def test_unconfirmed_recovery_stops_nothing(clone: RecordedClone, arguments: str
 
 
 @pytest.mark.parametrize(
-    ("arguments", "passed"), [("recover", ""), ("recover --from-backup latest", " --yes")]
+    ("arguments", "step"),
+    [
+        ("recover", "recover"),
+        ("recover --from-backup latest", "restore --from-backup latest --yes"),
+    ],
 )
 def test_confirmed_recovery_stops_the_roles(
-    clone: RecordedClone, arguments: str, passed: str
+    clone: RecordedClone, arguments: str, step: str
 ) -> None:
     result = clone.succeed(in_terminal(f"./photo-pipeline {arguments}"), answers="y\n")
 
-    assert result.has_order("stop api nightly", "backup recover")
-    assert result.calls[result.position("backup recover")].endswith(arguments + passed)
+    assert result.has_order("stop api nightly", f"backup {step}")
+    assert result.calls[result.position(f"backup {step}")].endswith(step)
 
 
 def test_recovery_of_a_stopped_site_needs_no_confirmation(clone: RecordedClone) -> None:

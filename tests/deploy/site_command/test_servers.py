@@ -49,14 +49,10 @@ def test_only_an_unused_database_is_compared_with_the_backups(clone: RecordedClo
     clone.succeed(UP, FAIL_AT="*backup refuse-lost-data")
 
 
-def test_restore_of_a_lost_storage_publishes_nothing_before_up(clone: RecordedClone) -> None:
+def test_restore_publishes_nothing_before_up(clone: RecordedClone) -> None:
     restore = "./photo-pipeline recover --from-backup latest --yes"
-    clone.succeed(restore)
-    assert not clone.is_running
-
-    # The storage is lost, and the first restore is killed after it has filled it again.
     killed = clone.run(restore, FAIL_AT="*site_steps backup *", FAIL_WITH="137")
-    assert killed.has_order("backup has-backed-up-storage", "backup recover")
+    assert killed.has_order("stop api nightly", "backup restore --from-backup latest --yes")
     assert not clone.is_running
 
     for command in (restore, restore, "./photo-pipeline recover --yes"):
@@ -65,14 +61,14 @@ def test_restore_of_a_lost_storage_publishes_nothing_before_up(clone: RecordedCl
         assert "api" in started
         assert "caddy" not in started
         assert (clone.state / "address").read_text() == "127.0.0.2\n"
-        assert "Ban, reject, hide, cover and delete again" in result.output
+        assert "only for this machine" in result.output
 
-    assert clone.run(restore, FAIL_AT="*backup recover *", FAIL_WITH=str(WITH_PROBLEMS)).status == 1
+    assert clone.run(restore, FAIL_AT="*backup restore *", FAIL_WITH=str(WITH_PROBLEMS)).status == 1
     assert "Repeat the takedowns" in clone.succeed("./photo-pipeline status").output
     assert "finish the restore first" in clone.run(UPGRADE).output
     clone.succeed(UP)
     assert (clone.state / "address").read_text() == "\n"
-    clone.succeed(restore)
+    clone.succeed("./photo-pipeline recover --yes")
     assert not clone.is_running
 
 

@@ -24,6 +24,7 @@ from support.servers.kubernetes_api import kubernetes_api
 from support.servers.processes import Fleet
 from support.snapshots import Server
 
+IN_CLUSTER = ("--kubernetes", "gallery", "my-photos")
 ROLE_DEPLOYMENTS = "deployments --selector app.kubernetes.io/name=photo-pipeline"
 
 
@@ -35,12 +36,12 @@ async def api_server(tmp_path_factory: pytest.TempPathFactory) -> AsyncIterator[
 
 @pytest.fixture
 def cluster(api_server, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Installation:
-    """Return a new namespace. No Job can run there, so run-job exits with $STATUS."""
+    """Return a new namespace. No Job can run there, so run-job only exits with $STATUS."""
     for name, value in api_server.items():
         monkeypatch.setenv(name, value)
     cluster = Installation(f"photos-{uuid4().hex[:8]}", tmp_path, IMAGE)
     cluster.check_out()
-    (tmp_path / "deploy/run-job").write_text('#!/bin/sh\nexit "$STATUS"\n')
+    (tmp_path / "deploy/run-job").write_text('#!/bin/sh\necho "$@"\nexit "$STATUS"\n')
     write_site(tmp_path / "my-photos/site", url="https://example.org", origins=(), repository=None)
     overlay = cluster.localize(blocks("yaml", MANUAL)[0])
     (tmp_path / "my-photos/kustomization.yaml").write_text(overlay)
@@ -65,7 +66,7 @@ def test_only_the_operator_publishes_a_restored_site(cluster: Installation) -> N
 
     with_problems = restore(cluster, site_steps.WITH_PROBLEMS)
     assert "read the problems above" in with_problems.stderr
-    assert "Publish the site" in with_problems.stdout
+    assert f"restore --kubernetes {cluster.namespace} my-photos" in with_problems.stdout
     assert cluster.get(ROLE_DEPLOYMENTS)
     cluster.run(cluster.commands("Change").splitlines()[0])
     assert not is_published(cluster)
@@ -110,7 +111,10 @@ def with_archive(server: Server, archive: Path) -> Server:
     return server
 
 
-async def test_site_is_restored_without_its_archive(servers, tmp_path: Path) -> None:
+@pytest.mark.parametrize(
+    ("options", "run"), [((), "./photo-pipeline"), (IN_CLUSTER, "deploy/run-job -n gallery")]
+)
+async def test_site_is_restored_without_its_archive(servers, tmp_path: Path, options, run) -> None:
     archive = tmp_path / "archive"
     lost = with_archive(Server.new(servers, tmp_path / "lost", tmp_path / "repository"), archive)
     async with Fleet(lost.space) as fleet, http_session() as http:
@@ -126,11 +130,40 @@ async def test_site_is_restored_without_its_archive(servers, tmp_path: Path) -> 
     with tarfile.open(fileobj=io.BytesIO(packed)) as tar:
         assert sorted(tar.getnames()) == ["presets.toml", "settings.env"]
 
-    status, output, errors = await step(new, "restore-cluster")
+    status, output, errors = await step(new, "restore", *options)
     assert status == 0, errors
     assert b"completely" in output
-    assert "archive --missing" in errors
+    assert b"Ban, reject, hide, cover and delete again" in output
+    assert f"{run} archive --missing" in output.decode()
     await new.run("verify")
+
+
+async def test_restore_step_has_the_options_of_recover(servers, tmp_path: Path) -> None:
+    """./photo-pipeline passes them on. The storage and the archive are intact."""
+    site = Server.new(servers, tmp_path / "site", tmp_path / "repository")
+    site = with_archive(site, tmp_path / "archive")
+    async with Fleet(site.space) as fleet, http_session() as http:
+        api = await fleet.start_api(f"{ROLES},archive")
+        photos = Library(Caller(http, api.url, OPERATOR), {})
+        await photos.upload("first")
+        await site.run("backup")
+        await photos.remove("/photos/{first}")
+    options = (
+        "--from-backup",
+        "latest",
+        "--database-only",
+        "--skip-deletions",
+        "2020-01-01..2100-01-01",
+    )
+
+    assert "add --yes" in (await step(site, "restore", *options))[2]
+    status, output, errors = await step(site, "restore", *options, "--yes")
+
+    assert status == 0, errors
+    assert "only the database" in errors
+    assert f"{photos.ids['first']}: brought back" in output.decode()
+    assert b"Unless the photo storage has survived" in output
+    assert b"archive --missing" not in output
 
 
 async def test_copy_of_a_bucket_is_not_restored_into_a_volume(servers, s3, tmp_path: Path) -> None:
@@ -142,7 +175,7 @@ async def test_copy_of_a_bucket_is_not_restored_into_a_volume(servers, s3, tmp_p
         await lost.run("backup", BACKUP_PHOTOS=str(tmp_path / "copy"))
     new = Server.new(servers, tmp_path / "new", tmp_path / "repository")
 
-    status, _, errors = await step(new, "restore-cluster")
+    status, _, errors = await step(new, "restore", *IN_CLUSTER)
 
     assert status not in (0, site_steps.WITH_PROBLEMS)
     assert "had its photos in a bucket" in errors

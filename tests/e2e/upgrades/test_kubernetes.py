@@ -91,7 +91,8 @@ def _upgrade(cluster: Installation) -> None:
 
 def _change(cluster: Installation, *components: str) -> None:
     """Apply today's overlay with these *components*."""
-    _write_overlay(cluster, components=[f"../deploy/components/{name}" for name in components])
+    folders = [f"../deploy/components/{name}" for name in components]
+    _write_overlay(cluster, namespace=cluster.namespace, components=folders)
     cluster.run(cluster.commands("Change", 2))
 
 

@@ -30,11 +30,8 @@ from photo_pipeline.tools.site.compose_files import (
     CADDY,
     COMPOSE_FILE,
     NIGHTLY,
-    OPTIONS,
     SERVERS_ADDRESS,
     STORAGE_URL,
-    chosen_files,
-    is_elsewhere,
     set_options,
 )
 from photo_pipeline.tools.site.env_file import EnvFile, EnvLine, replace_file
@@ -52,7 +49,6 @@ _PASSWORD_BYTES: Final = 24
 _HEARTBEAT_COMMENT: Final = "Each successful backup requests this URL."
 _REPORT: Final = UNFINISHED / "install"
 _RESTORE: Final = UNFINISHED / "restore"
-_LOST_STORAGE: Final = UNFINISHED / "lost-storage"
 
 
 def install(url: str, origins: Sequence[str], repository: str, storage: str | None) -> None:
@@ -256,25 +252,3 @@ def _fit_to_server(env: DotEnv) -> None:
     settings.save(SETTINGS)
     env.save()
     COPY_OF_DOT_ENV.unlink(missing_ok=True)
-
-
-def steps_after_restore() -> str:
-    settings = EnvFile.read(SETTINGS)
-    options = chosen_files(settings)
-    steps = [f"Delete the keys from {SITE}/keys that you have revoked since the backup."]
-    if _LOST_STORAGE.exists() or not is_elsewhere(settings.get(STORAGE_URL)):
-        steps.append("Ban, reject, hide, cover and delete again whatever you did after the backup.")
-    if CADDY not in options:
-        steps.append(f"Set up your proxy again, or add caddy to {OPTIONS} in {SETTINGS}.")
-    if NIGHTLY not in options:
-        steps.append(f"Add nightly to {OPTIONS} in {SETTINGS}, or this server makes no backups.")
-    steps.append(
-        "Stop here if you have only tried the restore, because this server's backups would "
-        "supersede those of the live site."
-    )
-    steps.append("Publish the site with: ./photo-pipeline up")
-    steps.append("Back it up with: ./photo-pipeline backup")
-    numbered = (f"  {number}. {step}" for number, step in enumerate(steps, start=1))
-    url = f"http://127.0.0.2:{_api_port()}"
-    heading = f"\nThe site runs, but only for this machine, at {url}. Next:"
-    return "\n".join([heading, *numbered])

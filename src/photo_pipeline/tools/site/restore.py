@@ -1,9 +1,9 @@
-"""The steps of ``deploy/restore-site``, which restores a site in Kubernetes."""
+"""Restore a site in Docker or Kubernetes. The scripts only stop and start its containers."""
 
 import asyncio
 import tarfile
 import time
-from functools import partial
+from collections.abc import Sequence
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import BinaryIO, Final
@@ -19,9 +19,11 @@ from photo_pipeline.tools.backup.repository import LATEST, BackupSnapshot, Repos
 from photo_pipeline.tools.backup.restore import choose_snapshot, restore
 from photo_pipeline.tools.backup.site_files import extract_site_files
 from photo_pipeline.tools.recovery.run import recover
+from photo_pipeline.tools.recovery.skipping import Period
 from photo_pipeline.tools.site.clone import note
 from photo_pipeline.tools.site.env_file import EnvFile
 from photo_pipeline.tools.site.lost_data import is_storage_lost, refuse_two_servers
+from photo_pipeline.tools.site.next_steps import Platform, describe_next_steps
 
 MONGODB_START_TIMEOUT_S: Final = 600.0
 RETRY_INTERVAL_S: Final = 2.0
@@ -36,19 +38,50 @@ def pack_site(backup: EnvFile, output: BinaryIO) -> None:
                 tar.add(path, arcname=path.name)
 
 
-async def restore_cluster(settings: Settings, snapshot_id: str | None, *, yes: bool) -> int:
-    """Restore the snapshot, by default the latest, and return the exit status of ``recover``."""
+async def restore_site(
+    settings: Settings,
+    platform: Platform,
+    snapshot_id: str | None,
+    *,
+    yes: bool,
+    database_only: bool = False,
+    preset: str | None = None,
+    skip_deletions: Period | None = None,
+    skip_jobs: Sequence[int] = (),
+) -> int:
+    """Restore the snapshot, by default the latest, and print what the operator must do next.
+
+    The options and the exit status are those of ``recover --from-backup``.
+    """
     snapshots = await Repository.from_environment().snapshots()
     if snapshot_id is None:
         refuse_two_servers(snapshots)
-    snapshot = choose_snapshot(snapshots, snapshot_id or LATEST)
+        snapshot_id = LATEST
+    snapshot = choose_snapshot(snapshots, snapshot_id)
     storage_url = settings.store.storage_url
-    _refuse_volume_for_bucket(snapshot, storage_url)
-    if await is_storage_lost(storage_url, [snapshot]):
-        note(f"{storage_url} lacks the site's files, so the photos come from the snapshot")
+    if platform.has_overlay:
+        _refuse_volume_for_bucket(snapshot, storage_url)
+    lost_storage = await is_storage_lost(storage_url, [snapshot])
     await _wait_for_mongodb(settings.store.mongo_url)
-    recovery = partial(_recover_without_lost_archive, settings)
-    return await restore(settings, snapshot.id, recovery, preset=None, yes=yes)
+    lost_archive = False
+
+    async def repair() -> int:
+        nonlocal lost_archive
+        lost_archive = await _replace_lost_archive(settings)  # only the restored database knows it
+        return await recover(
+            settings,
+            preset=preset,
+            skip_deletions=skip_deletions,
+            skip_jobs=skip_jobs,
+            from_backup=True,
+        )
+
+    status = await restore(
+        settings, snapshot_id, repair, preset=preset, yes=yes, database_only=database_only
+    )
+    steps = describe_next_steps(platform, lost_storage=lost_storage, lost_archive=lost_archive)
+    print(steps)  # noqa: T201  # the result
+    return status
 
 
 def _refuse_volume_for_bucket(snapshot: BackupSnapshot, storage_url: str) -> None:
@@ -77,12 +110,14 @@ async def _wait_for_mongodb(mongo_url: str) -> None:
             return
 
 
-async def _recover_without_lost_archive(settings: Settings) -> int:
-    """Run ``recover``. If the archive is lost, first accept an empty one in its place."""
+async def _replace_lost_archive(settings: Settings) -> bool:
+    """Accept an empty archive in the place of a lost one; return whether it was lost.
+
+    Outside containers, ``recover`` refuses an empty archive, because its disk may only be
+    unmounted, and erasures would then miss it. A container does not start without its volumes.
+    """
     url = settings.archive.archive_url
-    if url and await accept_storage(url, ARCHIVE, settings.store):
-        note(
-            f"warning: the archive {url} lacks the photos, so it starts empty. When the site runs, "
-            "refill it with: deploy/run-job -n NAMESPACE archive --missing"
-        )
-    return await recover(settings, preset=None, from_backup=True)
+    if not url or not await accept_storage(url, ARCHIVE, settings.store):
+        return False
+    note(f"warning: the archive {url} lacks the photos, so it starts empty")
+    return True
