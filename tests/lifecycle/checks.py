@@ -618,6 +618,10 @@ def _find_fault(photo: Photo, caller: str, url: str, response: Response) -> str 
         return _find_fault_in_texts(photo, caller, response)
     picture = url.partition("?")[0].rpartition("/")[2]
     allowed = photo.shows(caller, picture, signed_url="sig=" in url)
+    if caller == VISITOR and not allowed:
+        is_redirected = f"/{WATERMARKED}?" in response.headers.get("Location", "")
+        if is_redirected != photo.redirects(picture):
+            return f"its redirect is wrong: {response.status}, {response.headers}"
     if response.status != 200:
         return f"it is refused with {response.body!r}" if allowed else None
     if picture == CROP:

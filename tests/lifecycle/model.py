@@ -326,9 +326,9 @@ class Photo:
             return self._shows_moderator(picture)
         if self.deleted:
             return False
-        has_substitute = self.rules.watermarked or self.rules.blurred
-        withheld = has_substitute and picture in (ORIGINAL, CLEAN, SECOND_SIZE)
-        needs_key = self.needs_key or picture == ORIGINAL
+        is_clean = picture in (ORIGINAL, CLEAN, SECOND_SIZE)
+        withheld = is_clean and self.rules.withholds_clean
+        needs_key = self.needs_key or picture == ORIGINAL or (is_clean and self.rules.watermarked)
         has_key = signed_url or self.shows_status(caller)
         if self.verdict not in RELEASED or withheld or (needs_key and not has_key):
             return False
@@ -336,6 +336,11 @@ class Photo:
             return None if self.released_whole else False
         # An owner's token finds only that owner's photos, but the pictures are public anyway.
         return True if has_key or caller == VISITOR else None
+
+    def redirects(self, picture: str) -> bool:
+        """Return whether a visitor who asks for *picture* is sent to the watermarked copy."""
+        has_copy = picture == CLEAN and not self.rules.withholds_clean
+        return has_copy and bool(self.shows(VISITOR, WATERMARKED))
 
     def _shows_moderator(self, picture: str) -> bool | None:
         if self.trashed or not self.deleted:

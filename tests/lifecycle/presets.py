@@ -15,6 +15,7 @@ class Gets(Flag):
     NOTHING = 0
     UNSIGNED = auto()  #: pictures without a signed URL
     UNMARKED = auto()  #: pictures without a watermark
+    UNMARKED_BY_KEY = auto()  #: such pictures, if a key, a token or a signature lets them
     UNBLURRED = auto()  #: pictures that were not searched for licence plates
     SECOND_SIZE = auto()
     METADATA = auto()
@@ -25,7 +26,7 @@ class Gets(Flag):
     UNRULED = auto()  #: photos for which a rule could not be checked
 
 
-PICTURES = Gets.UNSIGNED | Gets.UNMARKED | Gets.UNBLURRED
+PICTURES = Gets.UNSIGNED | Gets.UNMARKED | Gets.UNMARKED_BY_KEY | Gets.UNBLURRED
 DETAILS = Gets.SECOND_SIZE | Gets.METADATA
 PHOTOS = ~(PICTURES | DETAILS)
 
@@ -59,6 +60,10 @@ class Preset:
     @property
     def watermarked(self) -> bool:
         return Gets.UNMARKED not in self.gets
+
+    @property
+    def withholds_clean(self) -> bool:
+        return self.blurred or Gets.UNMARKED_BY_KEY not in self.gets
 
     @property
     def blurred(self) -> bool:
@@ -103,19 +108,21 @@ STRICTEST = "strictest"
 UNCHECKED = "unchecked"  # one of its checks cannot run
 CARS = "cars"  # only for scripted steps, because each run of the plate model takes a second
 EDITED = "edited"  # the operator gives it the table of one of the ``EDITIONS``
-EDITIONS = ("two-sizes", "public", "bare", "signed", "gated", "moderated")
+EDITIONS = ("two-sizes", "public", "bare", "signed", "watermarked", "gated", "moderated")
 LISTED_WORD = "Y"
 STAGE_FLAG = "stagesflag"
 
 _PUBLIC = ~Gets.SECOND_SIZE
 _GATED = _PUBLIC & ~Gets.UNJUDGED
-_HELD_PROOFS = _GATED & ~Gets.DOUBTFUL & ~Gets.UNMARKED
+_PROOFS = _PUBLIC & ~Gets.UNMARKED & ~Gets.UNMARKED_BY_KEY
+_HELD_PROOFS = _GATED & ~Gets.DOUBTFUL & _PROOFS
 _PRESETS = (
     Preset("public", _PUBLIC),
     Preset("two-sizes", _PUBLIC | Gets.SECOND_SIZE),
     Preset("bare", _PUBLIC & ~Gets.METADATA),
     Preset("signed", _PUBLIC & ~Gets.UNSIGNED),
-    Preset("proofs", _PUBLIC & ~Gets.UNMARKED, wide_gamut=True),
+    Preset("watermarked", _PUBLIC & ~Gets.UNMARKED),
+    Preset("proofs", _PROOFS, wide_gamut=True),
     Preset(CARS, _PUBLIC & ~Gets.UNBLURRED),
     Preset("gated", _GATED),
     Preset("screened", _GATED, reads_text=True),

@@ -288,10 +288,11 @@ class Service:
         return response.json()
 
     def get_all(self, requests: Iterable[tuple[str, str]]) -> list[Response]:
-        """Send ``GET`` for each caller and URL at once."""
+        """Send ``GET`` for each caller and URL at once, and follow no redirect."""
 
         async def get_all() -> list[Response]:
-            return await asyncio.gather(*(self._request(who, "GET", url) for who, url in requests))
+            sent = (self._request(who, "GET", url, allow_redirects=False) for who, url in requests)
+            return await asyncio.gather(*sent)
 
         return self._run(get_all())
 

@@ -219,12 +219,25 @@ def test_a_job_does_not_count_the_run_of_an_owner(life):
     assert life.pick(0).preset == "signed"
 
 
-@pytest.mark.parametrize("preset", ["signed", "proofs", "moderated"])
+@pytest.mark.parametrize("preset", ["signed", "watermarked", "proofs", "moderated"])
 def test_a_stricter_preset_survives_a_restore(life, preset):
     life.back_up(delete=True)
     life.reprocess(number=0, preset=preset)
     life.restore()
     assert life.pick(0).preset == preset
+
+
+def test_a_default_watermark_keeps_the_clean_picture_for_keys_whatever_follows(life):
+    life.reprocess(number=0, preset="watermarked")
+    life.edit(number=0, caller="owner", edit="left half")
+    life.replace(number=0, caller="owner", kind="new")
+    life.delete(number=0, caller="owner")
+    life.reprocess_owner(owner=0, preset="two-sizes")
+    life.undelete(number=0, caller=BACK_END)
+    photo = life.pick(0)
+    life.check.photo(photo, thoroughly=True)
+    assert life.check.pictures_for(VISITOR, photo) == {"size-l-watermarked"}
+    assert life.check.pictures_for(BACK_END, photo) == {ORIGINAL, *photo.renditions}
 
 
 def test_a_private_photo_stays_private_whatever_follows(life):

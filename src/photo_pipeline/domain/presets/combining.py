@@ -175,7 +175,8 @@ def _with_added_renditions(own: Preset, new: Preset) -> Preset:
     new_names = rendition_names(new.stages)
     if not own_names or not own_names < new_names or _enlarges_thumbnails(new, own):
         return own
-    added = sorted(new_names - own_names)
+    # A default watermark withholds nothing, but restricts all names that it does not exempt.
+    added = sorted(new_names - own_names) if own.withheld else []
     return own.changed(
         stages={**own.stages, _RESIZE: new.stages[_RESIZE]},
         withheld=[*own.withheld, *added],
