@@ -54,6 +54,14 @@ class Caller:
             assert response.status == status, await response.text()
             return await response.json()
 
+    async def start_job(self, action: str, photos: dict[str, Any], **fields: Any) -> Any:
+        """Create a job and confirm it, so that it may select any photos; return the job."""
+        body = {"action": action, "photos": photos, **fields, "state": "paused"}
+        job = await self.json("/jobs", "POST", 202, json=body)
+        if job["finished_at"] or fields.get("state") == "paused":
+            return job
+        return job | await self.json(f"/jobs/{job['id']}", "POST", json={"state": "running"})
+
     async def token(self, owner: str, **fields: Any) -> Self:
         """Return a caller with a new token, by default with all scopes."""
         body = {"owner": owner, "scopes": ["upload", "read", "edit"], **fields}

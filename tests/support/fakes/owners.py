@@ -28,6 +28,10 @@ class FakeOwners(WithoutQueries):
     async def names(self, ids: Collection[str]) -> dict[str, str]:
         return {each.id: each.name for each in self.owners.values() if each.id in ids and each.name}
 
+    async def is_banned(self, owner: str | None) -> bool:
+        assert all(each.max_per_day is None for each in self.owners.values()), "bans need MongoDB"
+        return False
+
     async def daily_limits(self, owners: Collection[str]) -> Mapping[str, int]:
         raise AssertionError("bans need MongoDB")
 

@@ -101,8 +101,7 @@ class FakeSite:
 
     async def create_job(self, action: str, photos: dict[str, Any], **fields: Any) -> str:
         """Return the id of a new job, which does nothing until ``finish_job``."""
-        body = {"action": action, "photos": photos, **fields}
-        return (await self.json("POST", "/jobs", 202, json=body))["id"]
+        return (await self.operator.start_job(action, photos, **fields))["id"]
 
     async def finish_job(self, job_id: str) -> Any:
         while not (job := await self.step_job(job_id))["finished_at"]:
