@@ -26,6 +26,7 @@ from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.broker.deliveries import Delivery
 from photo_pipeline.detectors.detector import Detector, Loaded
 from photo_pipeline.detectors.models import PROBLEMS
+from photo_pipeline.detectors.text.reader import Reading
 from photo_pipeline.detectors.unsafe import UNSAFE
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
@@ -67,6 +68,7 @@ PRESETS = {
     "gated": PLAIN | {"gate": "hold"},
     "strict": PLAIN | {"gate": "hold", "detect": RULE | {"rule_thresholds": {"knife": 0.1}}},
     "lax": PLAIN | {"gate": "hold", "detect": RULE | {"rule_thresholds": {"knife": 0.9}}},
+    "checked": PLAIN | {"gate": "hold", "detect": DETECTION | {"review_words": ["pills"]}},
     "blurred": PLAIN | {"detect": DETECTION | {"blur_faces": [str(SIDE)]}},
     "proof": PLAIN | {"watermark": {"renditions": [str(SIDE)], "unmarked": "withheld"}},
 }
@@ -99,6 +101,8 @@ def _detect(detector: Detector, image: Image.Image, thresholds: Mapping[str, flo
         return detector.infer(_unsafe_score, image, thresholds)
     if detector.name == "rules":  # the stage applies the thresholds
         return {"rules": [{"name": "knife", "score": 0.15}]}
+    if detector.name == "text":
+        return {"text": Reading([], is_complete=True)}
     if (secret := find_secret(image)) is None:
         return {"faces": []}
     left, top = secret[0] / image.width, secret[1] / image.height

@@ -8,6 +8,7 @@ import pytest
 from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.moderation import (
     DoubtfulLabel,
+    Flag,
     Gate,
     Moderation,
     Verdict,
@@ -39,6 +40,9 @@ detection, rule unchecked   |none     waits    waits    review   blocked  approv
 detection, too much text    |none     review   review   review   review   approved rejected review
 detection, blocklisted      |blocked  blocked  blocked  blocked  blocked  approved rejected blocked
 detection, near an entry    |review   review   review   review   blocked  approved rejected review
+detection, flagged text     |none     review   review   review   review   approved rejected review
+flagged text                |review   review   review   review   blocked  review   rejected review
+flagged text, clean run     |review   review   review   review   blocked  review   rejected review
 edit                        |none     pending  none     review   blocked  review   rejected waits
 uncovering                  |review   review   review   review   blocked  review   rejected review
 new watermark               |none     pending  pending  review   blocked  review   rejected waits
@@ -89,6 +93,7 @@ TOO_MUCH_TEXT = {
 }
 PENDING = Moderation(gate=Gate.BLOCK)
 HOLD = Report(hold=True)
+PHONE = [Flag(kind="text", name="phone")]
 
 
 def photo_with(before, facts=CLEAN):
@@ -109,8 +114,14 @@ def run(before, label=None, **preset_changes):
     return verdicts.on_run(photo, preset, label, reuses_detection=False, at=NOW)
 
 
-def detection(before, facts, label=None, *, moves=False):
-    return verdicts.on_detection(before, facts, label, moves=moves, first_run=False, at=NOW)
+def detection(before, facts, label=None, *, moves=False, flags=()):
+    return verdicts.on_detection(
+        before, facts, label, moves=moves, first_run=False, flags=flags, at=NOW
+    )
+
+
+def flagged_text(before):
+    return verdicts.on_flagged_texts(before, PHONE, NOW)
 
 
 def replacement(before, facts, label=None):
@@ -167,6 +178,9 @@ EVENTS = {
     "detection, too much text": lambda before: detection(before, TOO_MUCH_TEXT),
     "detection, blocklisted": lambda before: detection(before, CLEAN, KNOWN),
     "detection, near an entry": lambda before: detection(before, CLEAN, SIMILAR),
+    "detection, flagged text": lambda before: detection(before, CLEAN, flags=PHONE),
+    "flagged text": flagged_text,
+    "flagged text, clean run": lambda before: detection(run(flagged_text(before)), CLEAN),
     "edit": lambda before: verdicts.on_edit(before, NOW),
     "uncovering": lambda before: verdicts.on_uncovering(before, Gate.BLOCK, NOW),
     "new watermark": lambda before: verdicts.on_new_watermark(before, NOW),
@@ -229,6 +243,22 @@ def test_policy_has_every_verdict_and_every_event():
     assert ["none", *Verdict, "waits"] == COLUMNS
     assert ROWS.keys() == EVENTS.keys()
     assert [name for name in rules if f"verdicts.{name}(" not in this_file] == []
+
+
+def test_flagged_text_replaces_the_unchecked_flag_of_a_missing_ocr_model():
+    reports = {**HAS_RUN["detectors"], "text": {"status": "not_run", "reason": "no model"}}
+    without_ocr = {**TOO_MUCH_TEXT, "detectors": reports}
+    waiting = detection(PENDING, without_ocr)
+    assert only_lacks_check(waiting)
+
+    for held in (detection(PENDING, without_ocr, flags=PHONE), flagged_text(waiting)):
+        assert (list(held.flags), only_lacks_check(held)) == (PHONE, False)
+
+
+def test_flagged_text_is_added_once_to_the_reason_of_a_held_photo():
+    held = flagged_text(flagged_text(detection(PENDING, RULE_MET)))
+
+    assert held.reason == "text found: phone; rule met: knife"
 
 
 def test_dismissal_does_not_release_a_blocked_photo_that_got_another_file():

@@ -141,7 +141,11 @@ async def test_subscriber_gets_only_its_event_types(
 
 def test_only_subscribers_that_ask_get_deletions() -> None:
     unmonitored = {EventType.PHOTO_DELETED, EventType.PHOTO_RESTORED, *REPORT_EVENTS}
-    archived = ALL_EVENTS - {EventType.PHOTO_HIDDEN, EventType.PHOTO_UNHIDDEN}
+    archived = ALL_EVENTS - {
+        EventType.PHOTO_EDITED,
+        EventType.PHOTO_HIDDEN,
+        EventType.PHOTO_UNHIDDEN,
+    }
     monitored = archived - unmonitored
     expected = {"notify": ALL_EVENTS, "archive": archived, "monitor": monitored}
     assert {name: load(name).events for name in expected} == expected

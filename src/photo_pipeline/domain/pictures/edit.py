@@ -56,15 +56,9 @@ def inside_picture(box: _Box) -> _Box:
 def parse_point(text: str) -> Point | None:
     """Parse ``x,y``, two fractions. Return None if *text* is no point in the picture."""
     try:
-        x, y = map(float, split_list(text))
+        x, y = (_clamped(float(each)) for each in split_list(text))
     except ValueError:  # also for 0,5,0,4 with decimal commas, which is ambiguous
         return None
-    return point_in_picture((x, y))
-
-
-def point_in_picture(point: Point) -> Point | None:
-    """Return *point*, or None if it is further outside the picture than rounding explains."""
-    x, y = map(_clamped, point)
     return (x, y) if 0 <= x <= 1 and 0 <= y <= 1 else None
 
 

@@ -18,7 +18,6 @@ from photo_pipeline.domain.pictures.edit import (
     LastEdit,
     PhotoEdit,
     Point,
-    point_in_picture,
 )
 from photo_pipeline.domain.pictures.framing import FRAMING
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
@@ -53,7 +52,12 @@ def moved_focal_point(photo: Photo, edit: PhotoEdit | None) -> Point | None:
     if photo.focal_point is None or edit == photo.edit:
         return photo.focal_point
     in_original = (photo.edit or UNEDITED).to_original(photo.focal_point)
-    return point_in_picture((edit or UNEDITED).to_edited(in_original))
+    x, y = (edit or UNEDITED).to_edited(in_original)
+    width, height = (edit or UNEDITED).size(photo.original_size)
+    point = min(max(0.0, x), 1.0), min(max(0.0, y), 1.0)
+    # A crop is rounded to whole pixels, which may leave a point on its edge just outside.
+    is_kept = abs(x - point[0]) * width < 1 and abs(y - point[1]) * height < 1
+    return point if is_kept else None
 
 
 def with_edit(

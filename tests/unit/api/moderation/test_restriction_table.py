@@ -95,6 +95,7 @@ RESTRICTIONS = {
     "signed": Restriction(preset="signed"),
     "gate": Restriction(preset="gated", file="doubtful"),
     "threshold": Restriction(preset="strict"),
+    "caption": Restriction([patch("owner", caption="Cheap pills")], preset="checked"),
     "rejection": Restriction([review("reject")]),
     "report": Restriction([HOLD]),
     "blocklist": Restriction([BLOCK, reprocess()]),
@@ -107,12 +108,14 @@ RESTRICTIONS = {
 
 OPERATIONS = {
     "owner corrects texts": [Request("owner", "PATCH", f"{PHOTO}/upload", {"title": "Mine"})],
+    "owner corrects the creator": [patch("owner", creator="Ada", caption=None)],
     "owner hides, publishes": [patch("owner", private=True), patch("owner", private=False)],
     "key saves a listing": [patch("key", private=False, caption="Sold", metadata={"id": 7})],
     "key transfers": [patch("key", owner="new {owner}")],
     "key transfers and publishes": [patch("key", owner="new {owner}", private=False)],
     "owner moves the focal point": [patch("owner", focal_point=[0.2, 0.2])],
     "key sends a new edit": [patch("key", edit={"rotate": 90})],
+    "owner ends the crop": [patch("owner", edit={"crop": None})],
     "owner covers a corner": [cover("owner", [0, 0, 0.2, 0.2])],
     "key uncovers": [UNCOVER],
     "key uncovers, approval": [UNCOVER, review("approve")],
@@ -273,9 +276,10 @@ FIELDS = {
         stages position found error finished_at traceparent tracestate owed_since focal_point
         metadata alt_text title headline caption keywords creator copyright taken_at camera details
         origin data_mining embedded text_layers texts replacement replaced_at file_since
-        texts_dropped_at former_originals claims_version taken_down_at swapped_after report_kinds
-        counted_references was_rejected deletion_job deleted_again_at preservation erasure filename
-        format content_type bytes sha256 width height original""",
+        texts_dropped_at former_originals texts_version picture_texts_version claims_version
+        taken_down_at swapped_after report_kinds counted_references was_rejected deletion_job
+        deleted_again_at preservation erasure filename format content_type bytes sha256 width
+        height original""",
     ),
     PhotoEdit: ("crop cover", "flip rotate"),
     Preset: (
@@ -292,9 +296,10 @@ FIELDS = {
     ),
     OwnerBody: ("max_per_day", "name logo max_photos max_bytes"),
     Edits: (
-        "private owner edit focal_point",
-        """alt_text title headline caption keywords creator credit copyright usage_terms taken_at
-        folder metadata""",
+        # All texts that visitors read pass the same check as the caption.
+        """private owner edit focal_point alt_text title headline caption keywords creator
+        copyright""",
+        "credit usage_terms taken_at folder metadata",
     ),
     ReviewBody: ("verdict known copies preserve_until", "by reason statement"),
 }

@@ -145,8 +145,6 @@ async def test_another_drawn_text_ends_an_approval(site: Site) -> None:
     approved = await site.get(photo_id)
     assert approved.moderation.version == approved.version
     await site.change(photo_id, creator="Cheap pills")
-    assert await site.verdict(photo_id) == "approved"  # the watermark is still the old one
-    await site.change(photo_id, focal_point=[0.2, 0.2])
     assert await site.verdict(photo_id) == "review"
     assert (await site.get(photo_id)).version != approved.version
     (item,) = (await (await site.client.get("/review")).json())["items"]
@@ -157,8 +155,7 @@ async def test_another_drawn_text_ends_an_approval(site: Site) -> None:
 @FUSED
 async def test_an_approval_during_the_run_does_not_cover_its_new_text(site: Site) -> None:
     photo_id = await site.upload()
-    await site.change(photo_id, creator="Cheap pills")
-    await site.reprocess(photo_id, run=False)
+    await site.call("PATCH", f"/photos/{photo_id}", {"creator": "Cheap pills"}, run=False)
     run = site.world.executor.run
 
     async def approve_meanwhile(step: Any, known: Any) -> Output:
@@ -174,7 +171,7 @@ async def test_an_approval_during_the_run_does_not_cover_its_new_text(site: Site
 @FUSED
 async def test_a_passed_photo_passes_again_with_another_text(site: Site) -> None:
     photo_id = await site.upload()
-    await site.change(photo_id, creator="Ada Lovelace", focal_point=[0.2, 0.2])
+    await site.change(photo_id, creator="Ada Lovelace")
     assert await site.verdict(photo_id) == "passed"
 
 
@@ -204,13 +201,15 @@ async def test_only_what_users_supply_ends_an_approval(
     [
         ({"edit": None}, True),
         ({"edit": RIGHT}, True),
-        ({"creator": "Cheap pills", "focal_point": [0.2, 0.2]}, True),
+        ({"creator": "Cheap pills"}, True),
         ({"edit": {"crop": [0, 0, 0.5, 0.9]}}, False),
         ({"edit": {"flip": True, **RIGHT}}, False),  # the same half
-        ({"caption": "New"}, False),
+        ({"edit": {"rotate": 90}}, False),
+        ({"caption": "New"}, True),
+        ({"folder": "New"}, False),
     ],
 )
-async def test_an_approval_needs_a_revision_if_the_held_picture_shows_something_new(
+async def test_an_approval_needs_a_revision_if_the_held_photo_shows_something_new(
     site: Site, change: dict[str, Any], needs_revision: bool
 ) -> None:
     photo_id = await site.upload()

@@ -69,7 +69,7 @@ async def test_regions_refer_to_the_edited_picture(site):
     await _edit(site, {"rotate": 90, "crop": [0.5, 0, 0.5, 1]})
     covered = await _cover(site, [0.25, 0.5, 0.25, 0.25])
     assert covered["cover"] == [[0.25, 0.5, 0.25, 0.25]]
-    assert (await _edit(site, {}))["cover"] == [REGION]
+    assert (await _edit(site, None))["cover"] == [REGION]
 
 
 async def test_uncovering_keeps_the_rest_of_the_edit(site):

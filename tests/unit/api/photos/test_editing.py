@@ -1,4 +1,4 @@
-"""Texts and metadata of a photo change without another run, and edits persist."""
+"""Texts and metadata of a photo change in any status, and edits persist."""
 
 import asyncio
 import json
@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, MAX_ALT_TEXT_LENGTH
 from photo_pipeline.domain.changes import photo_deleted, photo_edited, stage_done, stage_started
 from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
@@ -19,6 +20,7 @@ from photo_pipeline.imaging.metadata.upload import Upload
 from photo_pipeline.stages import load
 from support.api import Client
 from support.pipeline import World, make_photo
+from support.waiting import DEADLINE_S
 
 OF_FILE = {"alt_text": "a file", "headline": "File", "caption": "Of the file", "keywords": ["f"]}
 
@@ -80,7 +82,7 @@ async def test_edits_override_embedded_metadata(
     }
 
 
-async def test_an_edit_is_a_revision_but_no_outcome(client: Client, world: World) -> None:
+async def test_an_edit_is_a_revision_and_an_event(client: Client, world: World) -> None:
     photo = make_photo(metadata={"order": 7, "album": "Iceland"})
     await world.accept(photo)
     await world.run()
@@ -89,9 +91,9 @@ async def test_an_edit_is_a_revision_but_no_outcome(client: Client, world: World
     assert (status, body["metadata"], body["status"]) == (200, {"order": 8}, "done")
     assert body["revision"] == done.revision + 1 == len(body["timeline"])
     assert body["timeline"][-1]["type"] == EventType.PHOTO_EDITED
-    assert len(world.publisher.outcomes) == 1
-    while world.publisher.hints[-1].type is not EventType.PHOTO_EDITED:
-        await asyncio.sleep(0)
+    await client.app[SERVICES].background.drain(DEADLINE_S)
+    assert world.publisher.hints[-1].type is EventType.PHOTO_EDITED
+    assert [event.type for event in world.publisher.outcomes] == ["photo.done", "photo.edited"]
     # Its stream ends although the edit came after the outcome.
     async with client.get(f"/events/{photo.id}?since={done.revision - 1}") as response:
         assert (await response.text()).count("data: ") == 2
@@ -154,22 +156,16 @@ async def test_a_deleted_photo_is_not_edited(client: Client, world: World) -> No
     assert (await _edit(client, photo, {"caption": "x"}))[0] == 410
 
 
-async def test_the_alt_text_of_a_new_run_replaces_an_edited_one(world: World) -> None:
+async def test_the_alt_text_of_a_new_run_replaces_an_edited_one(
+    client: Client, world: World
+) -> None:
     photo = make_photo()
     await world.accept(photo)
     await world.run()
-    done = await world.photos.get(photo.id)
-    edited = photo_edited(done, {"alt_text": "edited", "caption": "c"}, at=utc_now())
-    done = (await world.photos.apply(photo.id, photo.run, edited)).photo
-    again = rerun(
-        done,
-        preset=done.preset,
-        pipeline=done.pipeline,
-        from_stage=None,
-        alt_text="of the run",
-        at=utc_now(),
-    )
-    subject = (await world.photos.apply(photo.id, photo.run, again)).photo.subject
+    await _edit(client, photo, {"alt_text": "edited", "caption": "c"})
+    response = await client.post(f"/photos/{photo.id}/reprocess", json={"alt_text": "of the run"})
+    assert response.status == 202
+    subject = (await world.photos.get(photo.id)).subject
     assert subject.alt_text == "of the run"
     assert subject.texts == {"alt_text": "of the run", "caption": "c"}
 

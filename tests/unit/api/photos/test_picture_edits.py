@@ -283,7 +283,7 @@ async def test_blocklist_recognizes_the_original_behind_an_edit(start):
     await service.world.blocklist.put(
         [listed_picture(None, hash_, label="spam", by=None, at=utc_now())]
     )
-    for edit in (LEFT, {"rotate": 180}):
+    for edit in (LEFT, {"rotate": 180, "crop": None}):
         assert (await service.edit(edit))["moderation"]["reason"] == "known picture: spam"
         await service.review("approve")
 
