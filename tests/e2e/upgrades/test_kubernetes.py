@@ -258,11 +258,12 @@ def _autoscaler_of_keda(cluster: Installation) -> dict[str, Any]:
     (scaled,) = cluster.get("scaledobject resize")
     labels = {"app.kubernetes.io/managed-by": "keda-operator", **scaled["metadata"]["labels"]}
     annotations = scaled["metadata"]["annotations"]
+    target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "resize"}
     return {
         "apiVersion": "autoscaling/v2",
         "kind": "HorizontalPodAutoscaler",
         "metadata": {"name": "keda-hpa-resize", "labels": labels, "annotations": annotations},
-        "spec": {"scaleTargetRef": {"kind": "Deployment", "name": "resize"}, "maxReplicas": 2},
+        "spec": {"scaleTargetRef": target, "maxReplicas": 2},
     }
 
 
