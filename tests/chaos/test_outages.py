@@ -17,7 +17,7 @@ from support.servers.compose_stack import show
 from support.servers.freezing import frozen
 from support.servers.held_stage import held_at_work
 from support.servers.kubernetes_service import service
-from support.servers.processes import Fleet, RoleProcess, Space
+from support.servers.processes import NO_TRASH, Fleet, RoleProcess, Space
 from support.servers.quick_presets import QUICK_PRESETS
 from support.servers.rabbitmq import memory_alarm
 from support.waiting import until
@@ -143,7 +143,7 @@ async def test_a_connection_closed_by_force_loses_no_photo_in_progress(
 async def test_without_the_broker_photos_can_be_deleted_but_queues_not_counted(
     fleet: Fleet, space: Space, servers: EmbeddedServers
 ) -> None:
-    api = await fleet.start_api()
+    api = await fleet.start_api(environment=NO_TRASH)
     photo_id = await fleet.upload(api, PHOTO)
     await servers.rabbitmq.stop()
     await fleet.until_connected(api, connected=False)

@@ -17,7 +17,6 @@ from support.outcome_watcher import Watcher, watching_outcomes
 from support.owners import Caller
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, Space, new_space
-from support.waiting import until
 
 STAGES = ("resize", "watermark", "detect")
 SMALL = SAMPLES / "cat-small.jpg"
@@ -154,18 +153,21 @@ async def test_rejected_photo_is_no_longer_served(service: Service) -> None:
     assert (await service.next_event(photo)).type == "photo.rejected"
 
 
-async def test_deletion_removes_only_its_own_files(service: Service, photo: Document) -> None:
+async def test_deleted_photo_keeps_its_files_and_can_be_restored(service: Service) -> None:
     def files_of(document: Document) -> list[Path]:
         return [path for path in service.space.files() if document["id"] in path.parts]
 
     unwanted = await service.process()
     await service.next_event(unwanted)
-    assert files_of(unwanted)
+    files = set(files_of(unwanted))
+    assert len(files) == 2 + len(unwanted["renditions"])  # with original and upload record
     assert await service.api.status(f"/photos/{unwanted['id']}", "DELETE") == 202
     assert await service.api.status(f"/photos/{unwanted['id']}/320") == 410
     assert (await service.next_event(unwanted)).type == "photo.deleted"
-    await until(lambda: not files_of(unwanted))
-    assert len(files_of(photo)) == 2 + len(photo["renditions"])  # with original and upload record
+    assert await service.api.status(f"/photos/{unwanted['id']}/restore", "POST") == 202
+    assert await service.api.status(f"/photos/{unwanted['id']}/320") == 200
+    assert (await service.next_event(unwanted)).type == "photo.restored"
+    assert set(files_of(unwanted)) == files
 
 
 async def test_api_serves_its_documentation(service: Service) -> None:

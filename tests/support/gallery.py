@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from random import Random
 from typing import Any
@@ -13,7 +13,7 @@ from aiohttp.test_utils import TestServer
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.runs.job import JobState, StoredJob
-from support.api import api_over
+from support.api import SETTINGS, api_over
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos
 from support.pipeline import World
@@ -107,7 +107,9 @@ async def gallery(
         photo = example.model_copy(update=fields)
         await world.photos.insert(photo)
         ids.append(photo.id)
-    app = api_over(world)
+    # Without a trash, each deletion is a delayed job, which these tests can stop and advance.
+    store = SETTINGS.store.model_copy(update={"trash_s": 0})
+    app = api_over(world, settings=replace(SETTINGS, store=store))
     server = TestServer(app)
     await server.start_server()
     try:

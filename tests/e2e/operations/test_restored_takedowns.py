@@ -14,7 +14,7 @@ from photo_pipeline.storage.mongo.client import open_database
 from support.backups import ROLES, Library, Terminal, terminal_for_each_storage  # noqa: F401
 from support.outcome_watcher import watching_outcomes
 from support.owners import OPERATOR, Caller, http_session
-from support.servers.processes import Fleet
+from support.servers.processes import NO_TRASH, Fleet
 from support.waiting import until
 
 CROP = {"crop": [0, 0, 0.5, 1]}
@@ -49,7 +49,7 @@ async def take_down(photos: Library) -> None:
 async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -> None:
     space, (back_up, restore, repair) = terminal.space, terminal.steps()
     async with Fleet(space) as fleet, http_session() as http:
-        service = await fleet.start_api(ROLES)
+        service = await fleet.start_api(ROLES, environment=NO_TRASH)
         photos = Library(Caller(http, service.url, OPERATOR), {})
         await photos.api.json("/owners/wombat", "PUT", json={"name": "Ada quokka"})
         tokens = [await photos.api.token(owner) for owner in ("wombat", "grace")]
@@ -212,7 +212,7 @@ async def _is_served(api: Caller, path: str) -> bool:
 async def test_mistaken_deletion_can_be_left_out(terminal: Terminal) -> None:
     space, (back_up, restore, _) = terminal.space, terminal.steps()
     async with Fleet(space) as fleet, http_session() as http:
-        service = await fleet.start_api(ROLES)
+        service = await fleet.start_api(ROLES, environment=NO_TRASH)
         photos = Library(Caller(http, service.url, OPERATOR), {})
         await photos.upload("mistake", "rejected", "erased")
         job = {"action": "delete", "photos": {}, "state": "paused"}
@@ -285,7 +285,6 @@ async def test_later_uploads_keep_their_owners_and_presets(terminal: Terminal) -
 @pytest.mark.parametrize("terminal", ["local"], indirect=True)
 async def test_trash_survives_a_restore(terminal: Terminal) -> None:
     space, (back_up, restore, repair) = terminal.space, terminal.steps()
-    space.environment["PHOTO_TRASH_S"] = "1d"
     async with Fleet(space) as fleet, http_session() as http:
         service = await fleet.start_api(ROLES)
         photos = Library(Caller(http, service.url, OPERATOR), {})

@@ -24,7 +24,7 @@ from photo_pipeline.storage.inventory import aged_pages
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.paths import SAMPLES
-from support.servers.processes import Fleet, RoleProcess, Space
+from support.servers.processes import NO_TRASH, Fleet, RoleProcess, Space
 from support.servers.s3 import S3Server
 from support.waiting import until
 
@@ -187,7 +187,7 @@ async def test_sweeps_deletions_and_new_runs_leave_exactly_what_is_referenced(
     others = (f"[{name}]\n{small}resize.quality = {name[-2:]}\n" for name in presets)
     file.write_text(f"[default]\n{small}{''.join(others)}")
     api = await s3_fleet.start_api(
-        "api,workers,reconcile", environment={"PHOTO_PRESETS_FILE": str(file)}
+        "api,workers,reconcile", environment={"PHOTO_PRESETS_FILE": str(file), **NO_TRASH}
     )
     ids = await asyncio.gather(*(s3_fleet.upload(api, PHOTO) for _ in range(6)))
     deleted, kept = ids[:2], ids[2:]

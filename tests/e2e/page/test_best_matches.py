@@ -8,7 +8,7 @@ from support.browser import Seen, violations
 from support.codes import photo_with_code
 from support.gallery import gallery
 from support.paths import SAMPLES
-from support.servers.processes import Fleet
+from support.servers.processes import NO_TRASH, Fleet
 
 SENTENCE = "a delicious cup of coffee"
 CODE = "https://example.com/<b>menu</b>"
@@ -18,7 +18,7 @@ async def test_sentence_finds_best_matches_after_exact_ones(
     fleet: Fleet, page: Page, seen: Seen, tmp_path: Path
 ) -> None:
     environment = {"PHOTO_UNDERSTANDING": "search"}
-    api = await fleet.start_api("api,workers,search,reconcile", environment=environment)
+    api = await fleet.start_api("api,workers,search,reconcile", environment=environment | NO_TRASH)
     await fleet.until_connected(api)
     photo_with_code(CODE).save(coded := tmp_path / "coded.jpg")
     exact = await fleet.upload(api, SAMPLES / "cat-small.jpg", caption=SENTENCE)

@@ -8,7 +8,7 @@ from support.browser import DEADLINE_MS, Seen, drop, violations
 from support.gallery import gallery
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
-from support.servers.processes import Fleet
+from support.servers.processes import NO_TRASH, Fleet
 
 CAT = SAMPLES / "cat-small.jpg"
 TILES = ".tile.ready .caption"
@@ -49,7 +49,9 @@ async def _check_filter_by_owner(page: Page) -> None:
 async def test_token_opens_its_owners_gallery(
     fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen
 ) -> None:
-    api = await fleet.start_api("api,workers,reconcile", environment=light_preset | WITH_KEYS)
+    api = await fleet.start_api(
+        "api,workers,reconcile", environment=light_preset | WITH_KEYS | NO_TRASH
+    )
     tiles = page.locator(TILES)
     async with http_session() as http:
         operator = Caller(http, api.url, OPERATOR)

@@ -1,4 +1,4 @@
-"""A deleted photo stays deleted, whatever is processing it."""
+"""A photo that is deleted without a trash stays deleted, whatever is processing it."""
 
 import asyncio
 import json
@@ -11,7 +11,7 @@ import psutil
 from photo_pipeline.domain.pipeline import SUBSCRIBERS
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
-from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
+from support.servers.processes import DEBUG, NO_TRASH, Fleet, RoleProcess, Space
 from support.servers.quick_presets import space_with_quick_presets  # noqa: F401
 from support.waiting import DEADLINE_S, until
 from support.webhook_receiver import Receiver
@@ -57,7 +57,7 @@ async def test_dead_letter_of_a_deleted_photo_leaves_mongodb_and_rabbitmq(
         return sum(each["dead"] for each in queues["subscribers"]) == count
 
     refused = {"PHOTO_WEBHOOK_URLS": receiver.url, "PHOTO_WEBHOOK_SECRET": WEBHOOK_SECRET}
-    api = await fleet.start_api("api,workers,notify,reconcile", environment=refused)
+    api = await fleet.start_api("api,workers,notify,reconcile", environment=refused | NO_TRASH)
     photo_id = await fleet.upload(api, PHOTO, metadata='{"album": "hospital"}')
     (letter,) = await until(letters)
     assert "hospital" in str(await get(f"/dead/{letter['id']}"))
@@ -68,7 +68,7 @@ async def test_dead_letter_of_a_deleted_photo_leaves_mongodb_and_rabbitmq(
 
 
 async def test_a_done_photo_is_deleted_with_every_byte(fleet: Fleet, space: Space) -> None:
-    api = await fleet.start_api("api,workers")
+    api = await fleet.start_api("api,workers", environment=NO_TRASH)
     photo_id = await fleet.upload(api, PHOTO, metadata='{"album": "secret"}')
     done = await fleet.outcome(api, photo_id)
     assert len(space.pictures()) == 1 + len(done["renditions"])
@@ -97,7 +97,7 @@ async def test_a_done_photo_is_deleted_with_every_byte(fleet: Fleet, space: Spac
 
 
 async def test_an_unknown_photo_cannot_be_deleted(fleet: Fleet) -> None:
-    api = await fleet.start_api()
+    api = await fleet.start_api(environment=NO_TRASH)
     async with fleet.http.delete(f"{api.url}/photos/nothing/") as response:
         assert response.status == 404
         assert (await response.json())["code"] == "unknown_photo"
@@ -105,7 +105,7 @@ async def test_an_unknown_photo_cannot_be_deleted(fleet: Fleet) -> None:
 
 async def test_photo_deleted_while_queued_is_never_started(fleet: Fleet, space: Space) -> None:
     async with watching_outcomes(space) as watcher:
-        api = await fleet.start_api()
+        api = await fleet.start_api(environment=NO_TRASH)
         photo_id = await fleet.upload(api, PHOTO)
         await _delete(fleet, api, photo_id)
         await _until_erased(space)
@@ -158,7 +158,7 @@ async def _nothing_follows(
 
 async def test_photo_deleted_during_a_stage_stays_deleted(fleet: Fleet, space: Space) -> None:
     async with watching_outcomes(space) as watcher:
-        api = await fleet.start_api()
+        api = await fleet.start_api(environment=NO_TRASH)
         roles = {stage: await fleet.start(stage, environment=DEBUG) for stage in STAGES}
         for stage, role in roles.items():
             await _delete_and_resume(fleet, api, space, stage, role)
@@ -208,7 +208,7 @@ async def test_process_suspended_during_the_deletion_changes_nothing(
     fleet: Fleet, space: Space
 ) -> None:
     """The process keeps its message, so the pause need not exceed the heartbeat timeout."""
-    api = await fleet.start_api("api,watermark,detect")
+    api = await fleet.start_api("api,watermark,detect", environment=NO_TRASH)
     role = await fleet.start("resize", environment=DEBUG)
     photo_id, held = await _begun(fleet, api, "resize", role)
     role.process.send_signal(signal.SIGSTOP)
@@ -223,7 +223,7 @@ async def test_process_suspended_during_the_deletion_changes_nothing(
 
 
 async def test_server_sent_events_report_the_deletion_and_end(fleet: Fleet) -> None:
-    api = await fleet.start_api()
+    api = await fleet.start_api(environment=NO_TRASH)
     photo_id = await fleet.upload(api, PHOTO)
     url = f"{api.url}/events/{photo_id}"
     async with fleet.http.get(url, timeout=aiohttp.ClientTimeout(30)) as response:

@@ -15,7 +15,7 @@ from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.vectors import MongoVectors
 from support.mock_hub import mock_hub
 from support.paths import SAMPLES
-from support.servers.processes import Fleet, RoleProcess
+from support.servers.processes import NO_TRASH, Fleet, RoleProcess
 from support.waiting import until
 
 SEARCH = {"PHOTO_UNDERSTANDING": "search"}
@@ -76,7 +76,9 @@ async def test_finds_photos_by_what_they_show_but_never_hidden_ones(
 ) -> None:
     (presets := tmp_path / "presets.toml").write_text(PRESETS)
     environment = SEARCH | {"PHOTO_PRESETS_FILE": str(presets)}
-    api = Api(fleet, await fleet.start_api("api,workers,search", environment=environment))
+    api = Api(
+        fleet, await fleet.start_api("api,workers,search", environment=environment | NO_TRASH)
+    )
     await fleet.until_connected(api.process)
     cat = await api.add(SAMPLES / "cat-small.jpg")
     assert await api.found(about="A striped cat, close up") == [cat]

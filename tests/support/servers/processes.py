@@ -39,6 +39,7 @@ from support.servers.template import ForkedProcess, fork_command
 from support.waiting import DEADLINE_S, until
 
 DEBUG = {"PHOTO_LOG_LEVEL": "debug"}
+NO_TRASH = {"PHOTO_TRASH_S": "0"}  # a deletion removes the files at once
 NO_GATE = {"PHOTO_PRESETS_FILE": str(Path(__file__).with_name("no_gate.toml"))}
 READ_AFTER_IMPORTS = ("PHOTO_", "AWS_", "HF_", "SSL_CERT_", "XDG_CACHE_HOME", "no_proxy")
 """A fork can have its own values of these variables. Only aiohttp reads SSL_CERT_… on import, so a

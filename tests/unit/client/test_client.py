@@ -218,7 +218,7 @@ async def test_update_and_delete(client: Client) -> None:
     assert (changed.caption, changed.alt_text) == (None, "A cat")
     with pytest.raises(TimeoutError):
         await client.wait(photo_id, timeout_s=0)
-    assert (await client.delete(photo_id)).restorable_until is None
+    assert (await client.delete(photo_id)).restorable_until is not None
     assert (await client.wait(photo_id)).status == "deleted"
     with pytest.raises(RefusedError) as refused:
         await client.picture(photo_id, "original")

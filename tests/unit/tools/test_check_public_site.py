@@ -10,7 +10,7 @@ from photo_pipeline.tools.check.report import CheckReport
 from photo_pipeline.tools.check.run import checks
 from photo_pipeline.tools.check.settings_list import list_settings
 
-SUBJECTS = ("watermark", "caching", "trash")
+SUBJECTS = ("caching",)
 PURGED = {"PHOTO_PURGE_URLS": "http://127.0.0.1:6092"}
 GATED = 'default = { gate = "hold", watermark = false }'
 
@@ -28,15 +28,8 @@ def test_trial_gets_no_such_checks(url: str) -> None:
     assert found.keys().isdisjoint(SUBJECTS)
 
 
-async def test_defaults_get_warnings(tmp_path: Path) -> None:
-    assert await warnings(tmp_path) == {"watermark", "trash"}
-
-
-@pytest.mark.parametrize("trash_s", ["0", "7d"])
-@pytest.mark.parametrize("watermark", ["false", '{ text = "Ada" }'])
-async def test_decisions_get_no_warning(tmp_path: Path, watermark: str, trash_s: str) -> None:
-    presets = f"default.watermark = {watermark}"
-    assert await warnings(tmp_path, presets, PHOTO_TRASH_S=trash_s) == set()
+async def test_defaults_get_no_warning(tmp_path: Path) -> None:
+    assert await warnings(tmp_path) == set()
 
 
 @pytest.mark.parametrize(

@@ -92,7 +92,9 @@ async def test_the_result_has_the_numbers_and_the_last_error(
     assert await _run(url) == 1
     out, err = capsys.readouterr()
     assert out == "2 done, 1 failed, 0 skipped, 0 left; last failure: too large\n"
-    assert err == "job 1: 3 photos; the deletion is final\n"
+    start, hint = err.splitlines()
+    assert start == "job 1: 3 photos; deleted photos go to the trash"
+    assert hint.endswith("to undo this job: photo-pipeline restore --deleted-by-job 1")
     assert await _run(url, "--status", "failed") == 0
     assert capsys.readouterr().out == "0 done, 0 failed, 0 skipped, 0 left\n"
 
@@ -117,7 +119,7 @@ async def test_a_deletion_asks_with_the_number(
     monkeypatch.setattr(builtins, "input", lambda: answer)
     assert await _run(url, ask=True) == 1
     out, err = capsys.readouterr()
-    assert err.startswith("delete 3 photos? This cannot be undone. [y/N]\n")
+    assert err.startswith("delete 3 photos? The trash keeps deleted photos for 7 days. [y/N]\n")
     assert ("2 done" in out) is answer.casefold().startswith("y")
 
 
