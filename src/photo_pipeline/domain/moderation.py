@@ -229,13 +229,16 @@ def after_texts(before: Moderation, flags: Sequence[Flag], at: datetime) -> Mode
     flagged = before.model_copy(update={"flags": _merged_flags(before.flags, flags)})
     if before.verdict in (Verdict.REJECTED, Verdict.BLOCKED) or blocklist_label_of(before):
         return flagged
-    reasons = list(_flag_reasons(flags, DetectFacts({})))
+    reason = "; ".join(_flag_reasons(flags, DetectFacts({})))
     if before.verdict is Verdict.REVIEW and not before.held_by_report:
         if flagged == before:
             return before
-        reasons.append(before.reason or FLAGGED)
+        other_reason, separator, similar_label = (before.reason or FLAGGED).partition(
+            f"; {_SIMILAR}"
+        )
+        reason = f"{other_reason}; {reason}{separator}{similar_label}"
     # A dismissal of the reports must not end this hold.
-    return for_review(flagged, "; ".join(reasons), at).model_copy(update={"held_by_report": False})
+    return for_review(flagged, reason, at).model_copy(update={"held_by_report": False})
 
 
 def with_flags(facts: Mapping[str, Any], flags: Sequence[Flag]) -> Mapping[str, Any]:

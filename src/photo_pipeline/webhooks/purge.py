@@ -88,8 +88,8 @@ def outdates_pictures(event: OutcomeEvent) -> bool:
     holds while moderation is off, because its pictures were served during the run.
     """
     if event.type not in OUTCOMES:
-        # A report needs no purge here: if it holds the photo for review, it schedules one itself.
-        return event.type not in (EventType.PHOTO_APPROVED, *REPORT_EVENTS)
+        # A report or an edit that holds the photo for review schedules its purge itself.
+        return event.type not in (EventType.PHOTO_APPROVED, EventType.PHOTO_EDITED, *REPORT_EVENTS)
     moderation = event.photo.moderation
     runs = sum(entry.type is EventType.PHOTO_QUEUED for entry in event.photo.timeline)
     is_held_without_gate = moderation and moderation.gate is Gate.OFF and not moderation.released

@@ -258,7 +258,7 @@ def test_flagged_text_replaces_the_unchecked_flag_of_a_missing_ocr_model():
 def test_flagged_text_is_added_once_to_the_reason_of_a_held_photo():
     held = flagged_text(flagged_text(detection(PENDING, RULE_MET)))
 
-    assert held.reason == "text found: phone; rule met: knife"
+    assert held.reason == "rule met: knife; text found: phone"
 
 
 def test_dismissal_does_not_release_a_blocked_photo_that_got_another_file():

@@ -111,7 +111,7 @@ async def test_withdrawn_field_falls_back_to_the_file(client: Client, world: Wor
     await world.photos.apply(photo.id, 1, metadata_read(photo, {"copyright": "Bob"}, at=utc_now()))
     assert (await world.photos.get(photo.id)).copyright == "Ada"
     result = await _patch(client, f"{photo.id}/upload", copyright=None, taken_at="soon")
-    assert (result["changed"], result["renditions_outdated"]) == (["copyright"], True)
+    assert result["changed"] == ["copyright"]
     assert [each["field"] for each in result["ignored"]] == ["taken_at"]
     assert (await world.photos.get(photo.id)).copyright == "Bob"
 

@@ -7,6 +7,7 @@ import pytest
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.webhooks.purge import outdates_pictures
 from support.fakes.faults import FaultInjector
 from support.fakes.outbox import outbox_of
 from support.pipeline import FUSED
@@ -52,6 +53,7 @@ async def test_edit_that_no_picture_contains_is_only_published(
     assert event.type == "photo.edited"
     assert fields.items() <= event.photo.model_dump().items()
     assert (await site.photo()).owed_since is None
+    assert not outdates_pictures(event)  # so `notify` purges no cache
 
 
 async def test_each_change_has_only_its_own_event(site: TextSite) -> None:
@@ -75,6 +77,16 @@ async def test_corrected_creator_reaches_the_watermark(site: TextSite, path: str
     assert await site.picture() != old_picture
     assert site.events == ["photo.done", "photo.edited", "photo.done"]
     assert old_picture not in site.world.blobs.data.values()
+
+
+@pytest.mark.parametrize("dry_run", ["false", "true"])
+async def test_correction_says_whether_it_outdates_pictures(site: TextSite, dry_run: str) -> None:
+    await site.upload(preset="embedding")
+    for name, is_embedded in (("title", False), ("copyright", True)):
+        path = f"/photos/{{}}/upload?dry_run={dry_run}"
+        result = await site.send("PATCH", path, json={name: "New"})
+        assert result["renditions_outdated"] is is_embedded
+    assert (await site.photo()).run == (1 if dry_run == "true" else 2)
 
 
 async def test_drawn_metadata_reaches_the_watermark(site: TextSite) -> None:

@@ -37,7 +37,6 @@ export function textSection(photo, saved, editing) {
       "div",
       { class: "written", onInput: () => setEditing(true) },
       FIELDS.map((name) => h(TextField, { key: `${photo.id} ${name}`, photo, name, saved })),
-      h("p", { class: "soft" }, t("photo.embeddedCredits")),
     );
   return h(
     "section",

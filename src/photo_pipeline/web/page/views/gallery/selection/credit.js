@@ -33,7 +33,7 @@ export async function creditChosen(chosen, n, failed = (_reasons) => {}) {
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "credit-title", "aria-describedby": "credit-help" },
     h("h2", { id: "credit-title" }, t("gallery.credit.title", { n: photos.length })),
-    h("p", { id: "credit-help" }, t("gallery.credit.help"), " ", t("photo.embeddedCredits")),
+    h("p", { id: "credit-help" }, t("gallery.credit.help")),
     h(
       "form",
       { onSubmit },
