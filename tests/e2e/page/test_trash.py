@@ -7,7 +7,7 @@ from datetime import timedelta
 from playwright.async_api import Page, expect
 
 from photo_pipeline.client import Client
-from support.browser import DEADLINE_MS, Seen, violations
+from support.browser import DEADLINE_MS, Seen, drop, violations
 from support.owners import KEYS, OPERATOR
 from support.paths import SAMPLES
 from support.servers.processes import Fleet
@@ -159,7 +159,7 @@ async def test_owner_empties_a_full_trash_to_upload(
     await page.get_by_label("API key or token").fill(token)
     await page.keyboard.press("Enter")
     await expect(page.get_by_role("link", name="Trash")).to_be_visible()
-    await page.locator("input[type=file]").first.set_input_files(CAT)
+    await drop(page, [CAT])
     await expect(page.get_by_text("the trash is full").first).to_be_visible(timeout=DEADLINE_MS)
 
     await page.get_by_role("link", name="Trash").click()
