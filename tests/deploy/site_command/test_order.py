@@ -210,6 +210,8 @@ def test_restore_publishes_nothing_before_up(clone: RecordedClone, tmp_path: Pat
     assert "finish the restore first" in new.run(UPGRADE).output
     assert "Take the steps that the restore has printed" in result.output
     assert new.services().keys() == clone.services().keys()
+    backup = read_compose(folder=new.folder, COMPOSE_PROFILES="tools")["services"]["backup"]
+    assert backup["environment"]["SITE_OPTIONS"] == "caddy nightly"  # the next steps depend on it
     assert (new.folder / "site/backup.env").read_bytes() == Path("site/backup.env").read_bytes()
     assert digest_of(lost_key) not in {key.digest for key in read_keys(new.folder / KEYS)}
 
