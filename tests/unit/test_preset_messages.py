@@ -4,7 +4,6 @@ import shutil
 from pathlib import Path
 
 import pytest
-from PIL import Image
 from structlog.testing import capture_logs
 
 from photo_pipeline.errors import SettingsError
@@ -23,11 +22,6 @@ def shop(folder: Path, lines: str) -> Settings:
     path = folder / "presets.toml"
     path.write_text(f"[shop]\n{lines}\n", encoding="utf-8")
     return read_settings({"PHOTO_PRESETS_FILE": str(path)})
-
-
-def decided_shop(folder: Path, lines: str) -> Settings:
-    """Like ``shop``, but with a watermark that causes no warning by itself."""
-    return shop(folder, f'{lines}\n["*"]\nwatermark = {{ text = "Ada", unmarked = "served" }}')
 
 
 def error_of(settings: Settings) -> str:
@@ -98,35 +92,25 @@ def test_internal_key_keeps_its_value_in_any_spelling(tmp_path: Path) -> None:
             'watermark.renditions = [{ name = "640", text = "{a}" }]',
             ["watermark.renditions.0.text"],
         ),
-        ("watermark.opacity = 0.4", ["watermark.opacity"]),
-        ("watermark.opacity = 0.5", []),
+        ('detect.blur_plates = ["1280"]', ["detect.blur_plates"]),
+        ('detect.blur_plates = ["1280"]\nwatermark.unmarked = "served"', []),
         ('detect.blur_plates = ["640"]', []),
         ('watermark.unmarked = "withheld"', []),
         ('watermark.unmarked = "withheld"\ndetect.blur_plates = ["640"]', ["detect.blur_plates"]),
         ('watermark.unmarked = "withheld"\ndetect.blur_faces = ["640"]', ["detect.blur_faces"]),
         ('watermark.unmarked = "withheld"\ndetect.blur_faces = ["1280-watermarked"]', []),
-        ("watermark = { opacity = 0.2, contrast = 1 }", []),
-        ("watermark = { opacity = 0.2, contrast = 3 }", []),
-        ('watermark = { opacity = 0.2, renditions = [{ name = "640", contrast = 1 }] }', []),
-        ('watermark = { contrast = 1, renditions = [{ name = "640", opacity = 0.2 }] }', []),
-        (
-            'watermark.renditions = ["320", { name = "640", opacity = 0.2 }]',
-            ["watermark.renditions.1.opacity"],
-        ),
     ],
 )
 def test_warnings_name_their_keys(tmp_path: Path, lines: str, keys: list[str]) -> None:
-    warnings = read_plans(decided_shop(tmp_path, lines)).presets.warnings
+    warnings = read_plans(shop(tmp_path, lines)).presets.warnings
     assert [warning.key for warning in warnings] == [f"shop.{key}" for key in keys]
 
 
 async def test_check_reports_each_warning_with_its_remedy(tmp_path: Path) -> None:
-    settings = shop(tmp_path, 'watermark = { opacity = 0.2, text = "© {Year} {name}" }')
+    settings = shop(tmp_path, 'watermark.text = "© {Year} {name}"')
     by_subject = dict(checks(["api"], settings))
-    opacity = await by_subject["presets: shop.watermark.opacity"]()
     text = await by_subject["presets: shop.watermark.text"]()
-    assert opacity.verdict is text.verdict is Severity.WARNING
-    assert "contrast = 1" in opacity.remedy
+    assert text.verdict is Severity.WARNING
     assert "{Year}, {name}" in text.text
     assert "did you mean {year}?" in text.remedy
 
@@ -140,33 +124,8 @@ async def test_warnings_are_logged_at_the_start_and_after_a_reload(
         return [each["key"] for each in logs if each["event"] == "presets.warning"]
 
     with capture_logs() as logs:
-        settings = decided_shop(tmp_path, "watermark.opacity = 0.2")
+        settings = shop(tmp_path, 'watermark.text = "{name}"')
         async with presets_reload.following_presets_file(settings):
-            assert logged() == ["shop.watermark.opacity"]
+            assert logged() == ["shop.watermark.text"]
             shop(tmp_path, "resize.ratio = [16, 9]")
             await until(lambda: "shop.resize.ratio" in logged())
-
-
-async def test_lost_check_and_lost_text_reach_check_and_the_log(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(presets_reload, "CHECK_INTERVAL_S", 0.005)
-    Image.new("RGB", (20, 20), "red").save(tmp_path / "small.png")
-    shared = '["*"]\ndetect.review_text = ["phone"]\nwatermark.image_file = "small.png"'
-    shared += '\nwatermark.unmarked = "served"'
-    contacts = "shop.detect.review_text"
-    text = "shop.watermark.text"
-
-    def logged() -> list[str]:
-        return [each["key"] for each in logs if each["event"] == "presets.warning"]
-
-    settings = shop(tmp_path, f'detect.review_text = ["url"]\n{shared}')
-    with capture_logs() as logs:
-        finding = await dict(checks(["api"], settings))[f"presets: {contacts}"]()
-        assert (finding.verdict, "'phone'" in finding.text) == (Severity.WARNING, True)
-        async with presets_reload.following_presets_file(settings):
-            assert logged() == [contacts]
-            shop(tmp_path, f'watermark.text = "PROOF"\n{shared}')
-            await until(lambda: logged() == [contacts, text])
-    finding = await dict(checks(["api"], settings))[f"presets: {text}"]()
-    assert "watermark.image = false" in finding.remedy

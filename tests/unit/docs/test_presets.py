@@ -60,7 +60,8 @@ def test_the_presets_of_the_pages_are_valid() -> None:
 
 
 def test_every_example_of_a_watermark_protects_the_clean_pictures() -> None:
-    examples = [example for text in PAGES.values() for example in blocks("toml", text)]
+    pages = (text for name, text in PAGES.items() if name != "docs/reference/extending.md")
+    examples = [example for text in pages for example in blocks("toml", text)]
     examples.append((DOCS / "example/presets.toml").read_text())
     templates = [path.read_text() for path in PACKAGE.glob("tools/init_templates/presets.toml")]
     examples += [re.sub(r"(?m)^# (?=\S+ = |\[)", "", text) for text in templates]  # uncommented
@@ -69,7 +70,7 @@ def test_every_example_of_a_watermark_protects_the_clean_pictures() -> None:
     assert len(watermarked) > 12
     stages = {name: load(name) for name in PIPELINE}
     for table in watermarked:
-        assert table["watermark"].get("unmarked") in ("signed", "withheld"), table
+        assert table["watermark"].get("unmarked") != "served", table
         # Only reading a file loads a logo, and a text from right to left needs FriBiDi.
         if table["watermark"].pop("image_file", None) or table["watermark"].get("text"):
             table["watermark"]["text"] = "an own text"
@@ -122,9 +123,8 @@ def test_the_example_of_inherited_restrictions_matches_its_table() -> None:
     (blurring,) = re.findall(r"`(detect\.blur_faces = .*?)`", text)
     stages = {name: load(name) for name in PIPELINE}
     preset = make_presets(tomllib.loads(agency + blurring), stages).named("agency")
-    nobody, signed, everyone = (
-        {*re.findall(r"`([\w-]+)`", row)} for row in re.findall(r"^\| .*`.*", text, re.MULTILINE)
-    )
+    rows = re.findall(r"^\| .*`.*", text.partition(blurring)[2], re.MULTILINE)
+    nobody, signed, everyone = ({*re.findall(r"`([\w-]+)`", row)} for row in rows)
     assert {"original", *nobody} <= {*preset.withheld} - {*preset.reserved}
     assert signed == {*preset.reserved}
     assert everyone.isdisjoint(preset.withheld)

@@ -32,6 +32,7 @@ def cropped(*, original_released):
 
 
 SIGNED = {"serve": "signed"}
+SERVING = {"watermark": {"unmarked": "served"}}
 RESERVING = {"watermark": {"unmarked": "signed"}}
 WITHHOLDING = {"watermark": {"unmarked": "withheld"}}
 APPROVED = verdict(Verdict.APPROVED)
@@ -41,22 +42,24 @@ APPROVED = verdict(Verdict.APPROVED)
     ("table", "fields", "expected"),
     [
         # The last column has the original, a rendition, and a watermarked rendition.
-        ({}, {}, "PUBLIC PUBLIC PUBLIC"),
-        (SIGNED, {}, "SIGNED SIGNED SIGNED"),
+        ({}, {}, "PUBLIC REDIRECTED PUBLIC"),
+        (SIGNED, {}, "SIGNED REDIRECTED SIGNED"),
+        (SERVING, {}, "PUBLIC PUBLIC PUBLIC"),
+        (SERVING | SIGNED, {}, "SIGNED SIGNED SIGNED"),
         (RESERVING, {}, "RESERVED RESERVED PUBLIC"),
         (RESERVING | SIGNED, {}, "RESERVED RESERVED SIGNED"),
         (WITHHOLDING, {}, "WITHHELD WITHHELD PUBLIC"),
         (WITHHOLDING | SIGNED, APPROVED, "WITHHELD WITHHELD SIGNED"),
-        ({}, verdict(Verdict.PASSED), "PUBLIC PUBLIC PUBLIC"),
+        ({}, verdict(Verdict.PASSED), "PUBLIC REDIRECTED PUBLIC"),
         (WITHHOLDING, verdict(Verdict.PENDING), "PENDING PENDING PENDING"),
         (RESERVING, verdict(Verdict.REVIEW), "HELD HELD HELD"),
         (SIGNED, verdict(Verdict.BLOCKED), "HELD HELD HELD"),
         (WITHHOLDING, verdict(Verdict.REJECTED), "HELD HELD HELD"),
-        ({}, cropped(original_released=False), "PUBLIC PUBLIC PUBLIC"),
-        ({}, cropped(original_released=False) | APPROVED, "HELD PUBLIC PUBLIC"),
-        ({}, cropped(original_released=True) | APPROVED, "PUBLIC PUBLIC PUBLIC"),
-        ({}, {"edit": PhotoEdit(crop=(0, 0, 0.5, 0.5))} | APPROVED, "HELD PUBLIC PUBLIC"),
-        ({}, {"edit": PhotoEdit(flip=True)} | APPROVED, "PUBLIC PUBLIC PUBLIC"),
+        ({}, cropped(original_released=False), "PUBLIC REDIRECTED PUBLIC"),
+        ({}, cropped(original_released=False) | APPROVED, "HELD REDIRECTED PUBLIC"),
+        ({}, cropped(original_released=True) | APPROVED, "PUBLIC REDIRECTED PUBLIC"),
+        ({}, {"edit": PhotoEdit(crop=(0, 0, 0.5, 0.5))} | APPROVED, "HELD REDIRECTED PUBLIC"),
+        ({}, {"edit": PhotoEdit(flip=True)} | APPROVED, "PUBLIC REDIRECTED PUBLIC"),
     ],
 )
 def test_access_follows_from_preset_verdict_and_edit(table, fields, expected):
@@ -66,7 +69,7 @@ def test_access_follows_from_preset_verdict_and_edit(table, fields, expected):
         assert photo.access(name, stage) is Access[access]
         assert photo.holds(name) is (access in ("HELD", "PENDING"))
         assert photo.withholds(name, stage) is (access in ("WITHHELD", "HELD", "PENDING"))
-        if not photo.withholds(name, stage):
+        if not photo.withholds(name, stage) and access != "REDIRECTED":  # depends on the reader
             assert photo.signs(name, stage) is (access != "PUBLIC")
 
 

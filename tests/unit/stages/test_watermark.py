@@ -40,11 +40,12 @@ from support.pictures import gaussian_noise, save
 
 POSITIONS: tuple[Position, ...] = get_args(Position)
 SIZE = (640, 480)
+TEXT = "Photo Pipeline"  # the default text needs the values of a photo
 
 
 def stage_output(before: Image.Image, format_: str = "TIFF", **options: Any) -> Output:
     """Watermark *before* as the rendition ``x``. A TIFF is the fastest to write and to read."""
-    parameters = WatermarkParameters.model_validate({"renditions": ["x"], **options})
+    parameters = WatermarkParameters.model_validate({"renditions": ["x"], "text": TEXT, **options})
     return watermark({"x": save(before, format_)}, parameters)
 
 
@@ -263,11 +264,12 @@ def test_output_is_deterministic_with_a_cold_cache() -> None:
 
 def test_each_rendition_can_have_its_own_style() -> None:
     parameters = WatermarkParameters(
+        text=TEXT,
         renditions=(
             "a",
             OwnLook(name="b", position="top-left", scale=0.5),
             OwnLook(name="c", tile=Tile(angle=0), encoding=Encoding(format="webp")),
-        )
+        ),
     )
     assert STAGE.reads(parameters) == ("a", "b", "c")
     inputs = dict.fromkeys("abc", save(BACKGROUNDS["grey"], "PNG"))

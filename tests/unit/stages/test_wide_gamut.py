@@ -77,7 +77,7 @@ def copy_by(stage: Any, inputs: dict[str, bytes], parameters: Any) -> bytes:
 
 
 def watermarked(data: bytes, name: str = "r", **style: Any) -> bytes:
-    parameters = watermark.WatermarkParameters(renditions=[name], **style)
+    parameters = watermark.WatermarkParameters(renditions=[name], **{"text": "© Example", **style})
     return copy_by(watermark, {name: data}, parameters)
 
 

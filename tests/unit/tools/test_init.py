@@ -91,7 +91,7 @@ async def test_check_shows_that_a_misnamed_table_shares_nothing(tmp_path: Path) 
     assert finding.text == "gate hold, serve public, watermark"
 
 
-def test_uncommented_watermark_reserves_every_clean_picture(tmp_path: Path) -> None:
+def test_uncommented_watermark_restricts_the_large_clean_pictures(tmp_path: Path) -> None:
     init(tmp_path)
     file = tmp_path / "presets.toml"
 
@@ -99,10 +99,8 @@ def test_uncommented_watermark_reserves_every_clean_picture(tmp_path: Path) -> N
 
     presets = read_plans(settings_of(tmp_path)).presets
     default = presets.named("default")
-    assert default.reserves("original")
-    for size in default.stages["resize"]["sizes"]:
-        assert default.reserves(str(size), "resize")
-        assert str(size) in default.stages["watermark"]["renditions"]
+    assert default.stages["watermark"]["text"] == "© Your name"
+    assert default.visitor_renditions == ("640", "320", "2048-watermarked", "1280-watermarked")
     assert {presets.named(name).gate for name in presets.own_names} == {Gate.HOLD}
     assert presets.own_names == {"default"}
     assert not presets.warnings

@@ -50,9 +50,12 @@ def preset_for_owner(own: Preset, current: Preset) -> Preset:
     An edit makes a new picture, which should pass today's moderation, and be restricted like
     today's uploads. Other changes of the *current* preset wait for reprocessing.
     """
-    if added_restrictions(current, own, ignore=Stricter.RENDITIONS | Stricter.CONTENT):
-        return _with_restrictions(current, own)
-    return own
+    if not added_restrictions(current, own, ignore=Stricter.RENDITIONS | Stricter.CONTENT):
+        return own
+    preset = _with_restrictions(current, own)
+    if blur_lists(current.stages) - blur_lists(preset.stages):  # it has kept its watermark instead
+        return preset.changed(serve=Serve.SIGNED)
+    return preset
 
 
 def preset_before_detection(own: Preset, new: Preset) -> Preset:

@@ -95,10 +95,15 @@ def withholds_more(first: Preset, second: Preset) -> bool:
 
 
 def _redirects_more(first: Preset, second: Preset) -> bool:
-    """Return whether *first* has a clean rendition that it redirects, and that *second* serves."""
+    """Return whether a default watermark of *first* restricts more than *second* does."""
     if unmarked_level(first.stages) is not Restriction.REDIRECTED:
         return False
     if unmarked_level(second.stages) is Restriction.NONE:
+        return True
+    # If *first* restricts its own blurred copies, others must not take their place.
+    to_blur = set(renditions_to_blur(first.stages))
+    has_restricted_copies = not to_blur.issubset(first.visitor_renditions or ())
+    if has_restricted_copies and not to_blur.issuperset(renditions_to_blur(second.stages)):
         return True
     in_both = rendition_names(first.stages) & rendition_names(second.stages)
     return any(

@@ -26,8 +26,9 @@ from photo_pipeline.worker.execution.stage_runner import make_rendition, with_sl
 from support.pipeline import make_photo
 from support.presets import STAGES, preset_with
 
-FACES = {"detect.blur_faces": ["1280"]}
-PLATES = {"detect.blur_plates": ["1280"]}
+SERVED = {"watermark.unmarked": "served"}  # otherwise no copy of the clean 1280 is public
+FACES = SERVED | {"detect.blur_faces": ["1280"]}
+PLATES = SERVED | {"detect.blur_plates": ["1280"]}
 BLURRING: list[dict[str, Any]] = [
     {},
     FACES,

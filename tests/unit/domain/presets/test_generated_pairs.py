@@ -23,6 +23,7 @@ OPTIONS: list[dict[str, Any]] = [
     {"resize.metadata.keep": ["caption", "creator"]},
     {"resize.renditions.name": "card", "resize.renditions.longest_side": 250},
     {"resize.renditions.name": "card", "resize.renditions.longest_side": 500},
+    {"watermark.unmarked": "served"},
     {"watermark.unmarked": "signed"},
     {"watermark.unmarked": "withheld"},
     {"watermark.text": "other"},

@@ -36,6 +36,7 @@ DROPS = Stricter.RENDITIONS | Stricter.CONTENT
 RESTRICTING: list[tuple[dict[str, Any], str, Any, Stricter]] = [
     ({}, "serve", "signed", Stricter.ACCESS),
     ({}, "on_demand", False, Stricter.ACCESS),
+    ({"watermark.unmarked": "served"}, "watermark.unmarked", "redirected", Stricter.ACCESS),
     ({}, "watermark.unmarked", "signed", Stricter.ACCESS),
     ({}, "detect.blur_faces", ["1280"], Stricter.ACCESS),
     ({}, "detect.blur_plates", ["1280"], Stricter.ACCESS),

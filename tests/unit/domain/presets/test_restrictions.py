@@ -46,6 +46,14 @@ def test_stricter_preset_applies(loose: dict[str, Any], strict: dict[str, Any]) 
     assert preset_for_owner(preset(strict), preset(loose)) == preset(strict)
 
 
+def test_edit_that_cannot_get_both_the_watermark_and_a_new_blur_needs_signed_urls() -> None:
+    current = preset({"watermark": False, "detect": {"blur_faces": ["1280"]}})
+
+    chosen = preset_for_owner(preset({}), current)
+
+    assert (chosen.serve, "watermark" in chosen.stages) == (Serve.SIGNED, True)
+
+
 def test_other_changes_wait_for_reprocessing() -> None:
     own = preset({"gate": "hold"})
     assert preset_for_owner(own, preset({"gate": "hold", "resize": {"sizes": [99]}})) is own
@@ -209,8 +217,9 @@ def test_older_job_makes_proofs_of_only_the_renditions_that_remain() -> None:
 
 
 def test_blurred_copy_without_a_watermark_replaces_none_that_has_one() -> None:
-    clean = preset({"detect": {"blur_faces": ["1280"]}})
-    marked = preset({"detect": {"blur_faces": ["1280-watermarked"]}})
+    served = {"watermark": {"unmarked": "served"}}
+    clean = preset(served | {"detect": {"blur_faces": ["1280"]}})
+    marked = preset(served | {"detect": {"blur_faces": ["1280-watermarked"]}})
 
     assert public_kinds(preset_for_older_job(clean, marked)) == {(True, True)}
     assert public_kinds(preset_for_older_job(marked, clean)) == {(True, True)}

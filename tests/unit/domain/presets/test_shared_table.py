@@ -127,10 +127,10 @@ def test_shared_line_that_does_not_suit_one_preset_names_that_preset(read) -> No
 
 
 def test_warning_about_a_shared_line_names_the_star_once(read) -> None:
-    watermark = 'watermark = { opacity = 0.2, text = "Ada", unmarked = "served" }'
+    watermark = 'watermark = { text = "{name}" }'
     presets = read(f'["*"]\n{watermark}\n{AVATAR}[shop]')
 
-    assert [warning.key for warning in presets.warnings] == ["*.watermark.opacity"]
+    assert [warning.key for warning in presets.warnings] == ["*.watermark.text"]
 
 
 VALUES = {
@@ -179,7 +179,6 @@ RULES = (
 )
 LISTS = f'{RULES}detect.review_words = ["casino", "bet"]\ndetect.review_text = ["phone", "url"]\n'
 LOGO = f'["*"]\nwatermark.image_file = "{ROOT}/docs/pictures/logo.png"\n'
-LOGO += 'watermark.unmarked = "served"\n'
 
 
 def detection(presets: Presets, name: str) -> DetectParameters:
