@@ -58,6 +58,8 @@ def notice(event: OutcomeEvent) -> str | None:
     name = event.photo.filename
     reports = event.reports or ()
     has_hold = any(report.hold for report in reports)
+    if event.type == "photo.edited":
+        return None
     if event.type == "photo.reported":
         return f"{name}: held for review" if has_hold else None
     if event.type != "photo.dismissed":

@@ -17,11 +17,11 @@ def blocks() -> Iterator[str]:
     """Yield the page."""
     yield "# Events"
     yield prose(
-        "Every change of a photo is an event. Status streams send all of them, and use `photo.edited` "
-        "also for hiding, and for a new edit or file. Outcomes, edits of texts, hiding, deletions, "
-        "restores, reports and decisions also go to webhooks, to subscribers and to the RabbitMQ "
-        "exchange `processed_images`. Ignore types and fields that you do not know, and expect new "
-        "values in every enumeration."
+        "Every change of a photo is an event. Status streams send all of them, and use "
+        "`photo.edited` also for hiding, and for a new edit or file. Outcomes, edits of texts, "
+        "hiding, deletions, restores, reports and decisions also go to webhooks, to subscribers "
+        "and to the RabbitMQ exchange `processed_images`. Ignore types and fields that you do not "
+        "know, and expect new values in every enumeration."
     )
     yield "## Event types"
     docs = attribute_docs(EventType)

@@ -47,6 +47,7 @@ from lifecycle.model import (
     MIRRORED_HASH,
     MODERATOR,
     OPERATOR,
+    ROTATED,
     SIZE,
     SPAM,
     VISITOR,
@@ -57,7 +58,7 @@ from lifecycle.model import (
 )
 from lifecycle.outside import Response
 from lifecycle.pictures import File
-from lifecycle.presets import EDITED, EDITIONS, STRICTEST, Gets, presets_of_file
+from lifecycle.presets import EDITED, EDITIONS, LISTED_WORD, STRICTEST, Gets, presets_of_file
 from lifecycle.service import ATTEMPTS, Service
 from lifecycle.turn_actions import TurnActions
 from photo_pipeline.tools.recovery.skipping import Period
@@ -69,7 +70,9 @@ good_files = st.sampled_from(("new", "new", "new", "same", "spam", "lookalike", 
 bad_files = st.sampled_from(("truncated", "truncated", "text", "padded"))
 sizes = st.sampled_from((0, 100))
 gates = st.sampled_from(("screened", "moderated"))
-presets_during_run = st.sampled_from(("signed", "watermarked", "proofs", "gated", "gated", "bare", STRICTEST))
+presets_during_run = st.sampled_from(
+    ("signed", "watermarked", "proofs", "gated", "gated", "bare", STRICTEST)
+)
 skipped_deletions = st.sampled_from((None, "period", "job", "job"))
 report_kinds = st.sampled_from(("report", "report", "appeal"))
 FAR_FUTURE = "2099-01-01T00:00:00Z"
@@ -292,12 +295,29 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
         return photo
 
     @has_photos
-    @rule(number=photos, caller=callers, edit=st.sampled_from(list(EDITS)), hides=rarely)
-    def edit(self, number: int, caller: str, edit: str, hides: bool = False) -> None:
+    @rule(
+        number=photos,
+        caller=callers,
+        edit=st.sampled_from(list(EDITS)),
+        hides=rarely,
+        only_rotates=rarely,
+    )
+    def edit(
+        self,
+        number: int,
+        caller: str,
+        edit: str = "rotated",
+        hides: bool = False,
+        only_rotates: bool = False,
+    ) -> None:
+        """Send an *edit*. A request that *only_rotates* names no crop, and so keeps it."""
         photo = self.pick(number)
+        request = EDITS[edit].request
+        if only_rotates:
+            request, edit = {"rotate": 90}, ROTATED.get(photo.edit, photo.edit)
         caller = self.name_caller(caller, photo)
         switch = {"private": True} if hides else {}
-        if self.send(caller, "PATCH", "/photos/{}", photo, edit=EDITS[edit].request, **switch):
+        if self.send(caller, "PATCH", "/photos/{}", photo, edit=request, **switch):
             if hides:
                 photo.hide(by_owner=self.is_free_choice(caller))
             if edit != photo.edit:
@@ -392,37 +412,47 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
         return self.send(caller, "PUT", "/photos/{}/original", photo, outcome, form=form)
 
     @has_photos
-    @rule(number=photos, caller=callers, remove=st.booleans())
-    def change_texts(self, number: int, caller: str, remove: bool) -> None:
+    @rule(number=photos, caller=callers, remove=st.booleans(), is_listed=st.booleans())
+    def change_texts(self, number: int, caller: str, remove: bool, is_listed: bool = False) -> None:
+        """Remove texts, or send a new caption, perhaps with a word that *is_listed* in a preset."""
         photo = self.pick(number)
         if remove:
             texts = {"caption": None, "folder": None, "copyright": None}
         else:
             word = new_word("text")
-            texts = {"caption": f"{photo.word} {word}", "folder": f"{photo.word}/{word}"}
+            caption = f"{photo.word} {LISTED_WORD if is_listed else 'with'} {word}"
+            texts = {"caption": caption, "folder": f"{photo.word}/{word}"}
         caller, revision = self.name_caller(caller, photo), photo.revision
-        accepted = self.send(caller, "PATCH", "/photos/{}", photo, **texts)
-        if accepted:
+        if self.send(caller, "PATCH", "/photos/{}", photo, **texts):
             self.send(caller, "PATCH", "/photos/{}", photo, **texts)  # an impatient user
-            for name, text in texts.items():
-                setattr(photo, name, text)
+            photo.change_texts(self.library.presets[photo.preset], **texts)
             photo.copyright_cleared |= remove
             photo.copyright_was_cleared |= remove
-        self.check.photo(photo)
-        assert not accepted or photo.revision <= revision + 1, "a repeated change was recorded"
+        timeline = self.check.photo(photo)["timeline"]
+        edits = [each for each in timeline[revision:] if each["type"] == "photo.edited"]
+        assert photo.deleted or len(edits) <= 1, "a repeated change was recorded"
 
     @has_photos
     @rule(number=photos, caller=callers, creator=creators, moves_focus=st.booleans())
-    def sign(self, number: int, caller: str, creator: str, moves_focus: bool) -> None:
-        """Change the creator. A new focal point starts a run, which may draw the name."""
-        photo = self.pick(number)
+    def sign(
+        self,
+        number: int,
+        caller: str,
+        creator: str,
+        moves_focus: bool = False,
+        may_run: bool = False,
+    ) -> None:
+        """Change the creator, which pictures may contain. A new focal point always starts a run."""
+        photo = self.pick(number, may_run=may_run)
         caller = self.name_caller(caller, photo)
         focus = {"focal_point": [0.25, next(_serial) % 997 / 1000]} if moves_focus else {}
         if self.send(caller, "PATCH", "/photos/{}", photo, creator=creator, **focus):
-            if caller not in self.fixed:
-                photo.creator = creator
+            current = self.library.presets[photo.preset]
             if moves_focus:
                 self.give_current_preset(photo, caller)
+            if caller not in self.fixed:
+                photo.change_texts(current, creator=creator)
+            if moves_focus:
                 photo.run()
         self.check.photo(photo)
 

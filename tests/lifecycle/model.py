@@ -23,7 +23,16 @@ from typing import Any, NamedTuple
 
 from lifecycle.history import KEY, OWNER, History, Request, now
 from lifecycle.pictures import SIDE, File
-from lifecycle.presets import DETAILS, PHOTOS, PICTURES, STAGE_FLAG, Choice, Gets, Preset
+from lifecycle.presets import (
+    DETAILS,
+    LISTED_WORD,
+    PHOTOS,
+    PICTURES,
+    STAGE_FLAG,
+    Choice,
+    Gets,
+    Preset,
+)
 
 VISITOR, BACK_END, MODERATOR, OPERATOR = "visitor", "back-end", "moderator", "operator"
 """Every other caller is the id of an owner, who uses a token."""
@@ -57,8 +66,16 @@ EDITS = {
     "none": Edit(None, "RGBY", (0.125, 0.125, 0.25, 0.25)),
     "left half": Edit({"crop": [0, 0, 0.5, 1]}, "RRBB", (0.25, 0.125, 0.5, 0.25), (32, 18)),
     "top half": Edit({"crop": [0, 0, 1, 0.5]}, "RGRG", (0.125, 0.25, 0.25, 0.5), (56, 32)),
-    "rotated": Edit({"rotate": 90}, "BRYG", (0.625, 0.125, 0.25, 0.25)),
+    "rotated": Edit({"rotate": 90, "crop": None}, "BRYG", (0.625, 0.125, 0.25, 0.25)),
+    "left half, rotated": Edit(
+        {"rotate": 90, "crop": [0, 0, 1, 0.5]}, "BRBR", (0.625, 0.25, 0.25, 0.5), (56, 32)
+    ),
+    "top half, rotated": Edit(
+        {"rotate": 90, "crop": [0.5, 0, 0.5, 1]}, "RRGG", (0.25, 0.125, 0.5, 0.25), (32, 18)
+    ),
 }
+ROTATED = {"none": "rotated", "left half": "left half, rotated", "top half": "top half, rotated"}
+"""What each edit that is not rotated yet becomes if a request names only the rotation."""
 WHOLE = EDITS["none"].quadrants
 
 
@@ -360,7 +377,7 @@ class Photo:
     def may_approve_blindly(self) -> bool | None:
         """Whether an approval without a revision succeeds; None if both results are possible.
 
-        It does not if the held photo got a picture that shows something new since its approval.
+        It does not if the held photo got a new text or a new picture since its approval.
         """
         if self.verdict in RELEASED:
             return True
@@ -388,6 +405,31 @@ class Photo:
         if self.rules.detected is None and self.verdict in RELEASED:
             self.allow(verdict={self.verdict, None})  # without a gate, a run may drop the verdict
         self._check_blocklist()
+
+    def change_texts(self, current: Preset, **texts: str | None) -> None:
+        """Edit *texts*. The own and the *current* preset check the new ones, and hold at once."""
+        changed = {name: text for name, text in texts.items() if text != getattr(self, name)}
+        is_checked = Gets.WITH_WORD not in self.rules.gets & current.gets
+        has_word = any(LISTED_WORD in text.split() for text in changed.values() if text)
+        if is_checked and has_word:
+            if (self.without_hold or {self.verdict}) & RELEASED:
+                self._take_down()
+            self._swap()
+            self._hold()
+        elif changed.keys() - {"folder"}:
+            self._swap()
+        elif self.swapped is False:
+            self.swapped = None  # it may be a change that a text of the file stays removed
+        for name, text in changed.items():
+            setattr(self, name, text)
+        is_embedded = Gets.METADATA in self.rules.gets and changed.keys() & set(Credits._fields)
+        if is_embedded or (self.rules.credited and "creator" in changed):
+            self.run()
+
+    @also_for_twins
+    def _hold(self) -> None:
+        if self.verdict in RELEASED:
+            self.verdict = "review"
 
     def end_deferral(self) -> None:
         """Let the photo have its turn. From now on, only detection can delay it."""

@@ -145,7 +145,6 @@ class Service:
             "PHOTO_STORAGE_RESERVE_BYTES": "0",
             "PHOTO_SUBSCRIBERS": "notify,archive",
             "PHOTO_UNDERSTANDING": "off",
-            "PHOTO_HIDING_EVENTS": "true",
             "PHOTO_WEBHOOK_ALLOWED_NETWORKS": "127.0.0.1/32",
             "PHOTO_WEBHOOK_RETRY_DELAYS_S": ",".join(map(str, RETRY_DELAYS_S)),
             "PHOTO_WEBHOOK_SECRET": f"whsec_{'A' * 32}",

@@ -6,7 +6,7 @@ none. Otherwise the worker decides at the end of the run whether another must fo
 """
 
 from dataclasses import replace
-from typing import Final
+from typing import Any, Final
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.domain.changes import Change, after_edit
@@ -14,8 +14,9 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.runs.replacing import with_candidate
 from photo_pipeline.domain.runs.reprocessing import redraw
+from photo_pipeline.domain.stage import ALT_TEXT, Parameters, Stage, Subject
 from photo_pipeline.domain.status import TERMINAL
-from photo_pipeline.domain.texts.fields import CREATOR, EMBEDDED, TAKEN_AT
+from photo_pipeline.domain.texts.fields import EMBEDDED, GROUPS, TAKEN_AT
 from photo_pipeline.workflows.attribution import subject_for
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
 
@@ -29,7 +30,7 @@ TEXT_EDITS_MEAN: Final = (
     "meanwhile, but moderation judges a new text in the watermark."
 )
 
-_UNREAD_TEXTS: Final = {CREATOR: "unknown", "copyright": "unknown", TAKEN_AT: "1000"}
+_UNREAD_TEXTS: Final = {**dict.fromkeys(GROUPS, "unknown"), TAKEN_AT: "1000-01-01T00:00:00"}
 """These stand in for the texts of a file that is still being read, which an edit may remove."""
 
 
@@ -59,16 +60,33 @@ def with_new_texts(photo: Photo, edit: Change) -> Photo:
 
 
 async def _have_other_pictures(photo: Photo, edited: Photo, services: Services) -> bool:
-    if photo.embedded is None:
-        photo = photo.model_copy(update={EMBEDDED: _UNREAD_TEXTS})
-        edited = edited.model_copy(update={EMBEDDED: _UNREAD_TEXTS})
-    owners = services.all_stores.owners
     for stage, parameters in services.plans.picture_stages(photo):
-        before = await subject_for(stage, parameters, photo, owners)
-        after = await subject_for(stage, parameters, edited, owners)
+        before = await _subject(stage, parameters, photo, services)
+        after = await _subject(stage, parameters, edited, services)
         if stage.for_photo(parameters, before) != stage.for_photo(parameters, after):
             return True
     return False
+
+
+async def _subject(
+    stage: Stage[Any], parameters: Parameters, photo: Photo, services: Services
+) -> Subject:
+    """Return what *stage* knows of *photo*, with only the texts that apply.
+
+    So an edit that repeats the file's text, or clears a text that it lacks, changes no picture.
+    """
+    if photo.embedded is None:
+        photo = photo.model_copy(update={EMBEDDED: _UNREAD_TEXTS})
+    subject = await subject_for(stage, parameters, photo, services.all_stores.owners)
+    texts = photo.layers.resolved
+    return replace(
+        subject,
+        texts=texts,
+        alt_text=texts.get(ALT_TEXT),
+        taken_at=texts.get(TAKEN_AT),
+        sidecar={},
+        inherited={},
+    )
 
 
 async def redraw_change(edited: Photo, services: Services) -> Change | None:

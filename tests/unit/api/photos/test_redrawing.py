@@ -6,7 +6,9 @@ from itertools import count
 import pytest
 
 from photo_pipeline.api.services import Services
+from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
 from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.storage.blobs import size_key
 from photo_pipeline.webhooks.purge import outdates_pictures
 from support.fakes.faults import FaultInjector
 from support.fakes.outbox import outbox_of
@@ -87,6 +89,22 @@ async def test_correction_says_whether_it_outdates_pictures(site: TextSite, dry_
         result = await site.send("PATCH", path, json={name: "New"})
         assert result["renditions_outdated"] is is_embedded
     assert (await site.photo()).run == (1 if dry_run == "true" else 2)
+
+
+async def test_edit_that_leaves_the_texts_of_the_pictures_starts_no_run(site: TextSite) -> None:
+    await site.upload(jpeg(creator="Ada"), preset="embedding")
+    await site.edit(creator="Ada", copyright=None, title="New", taken_at="2019-07-14")
+    assert (await site.photo()).run == 1
+
+
+async def test_stored_on_demand_size_with_the_former_text_is_not_used(site: TextSite) -> None:
+    await site.upload(preset="embedding", copyright="Old")
+    before = await site.photo()
+    await site.edit(copyright="New")
+    old, new = (
+        sized_picture(each, Size(width=160), "jpeg") for each in (before, await site.photo())
+    )
+    assert size_key(old) != size_key(new)
 
 
 async def test_drawn_metadata_reaches_the_watermark(site: TextSite) -> None:

@@ -65,8 +65,8 @@ SEARCH_REQUEST: Final = MessageSpec(
 SEARCH_REPLY: Final = MessageSpec("searchResponse", "Hits, or vectors of phrases.", SearchResponse)
 OUTCOME: Final = MessageSpec(
     "outcome",
-    "A photo is done, has failed, or was edited, hidden, reported, judged, deleted or restored. May "
-    "be repeated with the same event_id.",
+    "A photo is done, has failed, or was edited, hidden, reported, judged, deleted or restored. "
+    "May be repeated with the same event_id.",
     OutcomeEvent,
     (Headers,),
 )
