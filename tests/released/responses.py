@@ -1,9 +1,22 @@
 """Compare the responses of a release with today's."""
 
 import re
+from collections.abc import Collection
 from typing import Any
 
 SIGNATURE = re.compile(r"[?&]exp=\d+&sig=\w+")
+MIGRATED_FIELDS = ("preset_version", "srcset", "srcset_auto")
+"""What changes when the upgrade restricts the clean renditions of a photo."""
+
+
+def without_fields(response: Any, fields: Collection[str], ids: Collection[str]) -> Any:
+    """Return a status document or a list, in which the photos *ids* lack these *fields*."""
+    if "items" in response:
+        items = [without_fields(item, fields, ids) for item in response["items"]]
+        return {**response, "items": items}
+    if response.get("id") in ids:
+        return {name: value for name, value in response.items() if name not in fields}
+    return response
 
 
 def find_changes(old: Any, new: Any, at: str = "") -> list[str]:

@@ -22,6 +22,11 @@ from support.webhook_receiver import Receiver
 SHORT_LIVED = ("idempotency_keys", "resumable_uploads", "sessions", "tokens", "upload_addresses")
 TRASH_ENDS = datetime.now(UTC).date() + timedelta(days=7)
 PLATES_S = 240  # the first photo also loads the model
+WITH_OWN_WATERMARK = (
+    *("car", "own_logo", "retired_preset"),
+    *("own_text", "own_text_in_trash", "own_text_queued", "own_text_replacing"),
+)
+"""The photos whose presets have the site's own watermark, and name no ``unmarked``."""
 
 
 class Stored:
@@ -33,6 +38,9 @@ class Stored:
         self.receiver = receiver
         self.responses = json.loads(self._text("answers"))
         self.photos = self.responses["photos"]
+        self.migrated_ids = {
+            photo["id"] for name, photo in self.photos.items() if name in WITH_OWN_WATERMARK
+        }
         self.deferred_ids = self.responses.get("deferred", [])
         self.settings = {
             **self.responses["settings"],

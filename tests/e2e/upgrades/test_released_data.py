@@ -19,7 +19,7 @@ from aiohttp import ClientSession, FormData
 from photo_pipeline.client import Client
 from photo_pipeline.storage.mongo.client import Database
 from released.releases import FOLDER, LATEST_FIRST, latest_first, older, since
-from released.responses import SIGNATURE, find_changes
+from released.responses import MIGRATED_FIELDS, SIGNATURE, find_changes, without_fields
 from released.stored import Stored
 from support import manual
 from support.mongosh import run_mongosh
@@ -32,6 +32,7 @@ from support.waiting import until
 
 CORRECTED = {(release, "for_sale"): ["for_sale.srcset.jpeg"] for release in ("4a95f8c", "69338d9")}
 """These releases offered the blurred copy of a picture without a watermark to everybody."""
+MIGRATED_IN_LISTS = (*MIGRATED_FIELDS, "renditions")  # public lists lose the clean ones
 SINCE_0_7 = latest_first(since("466932f"))
 
 
@@ -62,7 +63,8 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
     api = await fleet.start_api("api,reconcile", environment=stored.settings)
     for name, old in stored.photos.items():
         new = await fleet.status(api, old["id"])
-        assert find_changes(old, new, name) == CORRECTED.get((stored.release, name), [])
+        lasting = without_fields(old, MIGRATED_FIELDS, stored.migrated_ids)
+        assert find_changes(lasting, new, name) == CORRECTED.get((stored.release, name), [])
         for rendition in new["renditions"]:
             assert await _hash(fleet, api, rendition["url"]) == rendition["sha256"]
             if (credentials := rendition.get("credentials")) and (url := credentials["url"]):
@@ -71,7 +73,8 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
         if (path := old["links"]["original"]) and old["status"] != "deleted":
             assert await _hash(fleet, api, path) == old["sha256"]
     for path, old in stored.responses["lists"].items():
-        await until(partial(_is_as_before, fleet, api, path, old))  # labels once they have an index
+        lasting = without_fields(old, MIGRATED_IN_LISTS, stored.migrated_ids)
+        await until(partial(_is_as_before, fleet, api, path, lasting))  # labels need their index
     listed = await _ask(fleet, api, "GET", "/photos?limit=200")
     kept = {old["id"] for old in stored.photos.values() if old["status"] != "deleted"}
     assert {item["id"] for item in listed["items"]} == {*kept, *stored.deferred_ids}
@@ -103,7 +106,7 @@ async def _served_to(visitor: Caller, document: dict[str, Any]) -> set[str]:
     for slot in document["stages"].values():
         for rendition in slot["renditions"]:
             path = f"/photos/{document['_id']}/{rendition['name']}"
-            async with visitor.request("GET", path) as response:
+            async with visitor.request("GET", path, allow_redirects=False) as response:
                 if response.status == 200:
                     served.add(rendition["name"])
     return served
@@ -305,7 +308,8 @@ async def test_visitors_and_owners_see_no_more_than_before(stored: Stored, fleet
     async with ClientSession() as http:  # the fleet's client expects the fields of the full view
         gallery = Caller(http, api.url, stored.responses["visitor_key"])
         page = await gallery.json("/photos")
-        assert not find_changes(stored.responses["visitor_list"], page)
+        old = stored.responses["visitor_list"]
+        assert not find_changes(without_fields(old, MIGRATED_IN_LISTS, stored.migrated_ids), page)
         assert not any("owner" in item for item in page["items"])
         assert await gallery.status(f"/photos/{flagged['id']}") == 404
 

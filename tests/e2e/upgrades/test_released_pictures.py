@@ -32,6 +32,8 @@ PROTECTED = {
     "retired_preset": {"800": "800-watermarked"},
 }
 """What visitors get instead of each clean rendition that a site's own watermark protects."""
+LEAKED = {"for_sale": {"160-blurred": REFUSED}}
+"""The first releases served the blurred copy of a picture that is withheld for its watermark."""
 TURNED = ("sideways", "damaged_exif", "clean_aperture", "turned_by_xmp")
 MAX_DIFFERENCE = 8  # of 255; a cover or a crop that moves by one pixel differs by far more
 
@@ -58,26 +60,14 @@ def _hashes(photo: dict[str, Any]) -> dict[str, str]:
 def _expected_of_links(name: str, photo: dict[str, Any]) -> dict[str, str]:
     """Return what a visitor must get from each unsigned URL in a release's status document."""
     results = _hashes(photo) | {REFUSED: REFUSED}
+    replacements = (PROTECTED | LEAKED).get(name, {})
     expected = {}
     for rendition in photo["renditions"]:
         url = SIGNATURE.sub("", rendition["url"])
         was_public = url == rendition["url"]
-        shown = PROTECTED.get(name, {}).get(rendition["name"], rendition["name"])
+        shown = replacements.get(rendition["name"], rendition["name"])
         expected[url] = results[shown] if was_public else REFUSED
     return expected
-
-
-async def _until_protected(visitor: Caller, stored: Stored) -> None:
-    """Wait until the API has migrated the photos that visitors can see."""
-
-    async def are_protected() -> bool:
-        for name in PROTECTED.keys() & stored.photos.keys():
-            photo = stored.photos[name]
-            if await _get(visitor, f"/photos/{photo['id']}/800") == _hashes(photo)["800"]:
-                return False
-        return True
-
-    await until(are_protected)
 
 
 async def test_links_keep_their_bytes_or_lead_to_the_watermark(
@@ -85,7 +75,6 @@ async def test_links_keep_their_bytes_or_lead_to_the_watermark(
 ) -> None:
     api = await fleet.start_api("api", environment=stored.settings)
     visitor = replace(anybody, url=api.url)
-    await _until_protected(visitor, stored)
 
     for name, photo in stored.photos.items():
         expected = _expected_of_links(name, photo)
@@ -99,7 +88,6 @@ async def test_clean_pictures_need_a_key_or_a_signature(
     api = await fleet.start_api("api,workers", environment=stored.settings)
     visitor = replace(anybody, url=api.url)
     back_end = replace(visitor, secret=stored.responses["key"])
-    await _until_protected(visitor, stored)
     photo = stored.photos["own_text"]
     signed_urls = stored.responses["signed_urls"]
 
@@ -110,9 +98,9 @@ async def test_clean_pictures_need_a_key_or_a_signature(
 
     sizes = list(stored.folder.glob(f"photos/renditions/*/{photo['id']}/size-*/*"))
     assert sizes
-    for file in sizes:
-        clean_size = sha256(file.read_bytes()).hexdigest()
-        assert await _get(visitor, f"/photos/{photo['id']}/{file.stem}") != clean_size
+    for file in sizes:  # the release has made them from a watermarked copy
+        size = sha256(file.read_bytes()).hexdigest()
+        assert await _get(visitor, f"/photos/{photo['id']}/{file.stem}") == size
 
 
 @SINCE_0_11
@@ -122,7 +110,6 @@ async def test_unfinished_and_trashed_photos_are_protected_too(
     api = await fleet.start_api("api,workers,reconcile", environment=stored.settings)
     visitor = replace(anybody, url=api.url)
     back_end = replace(visitor, secret=stored.responses["key"])
-    await _until_protected(visitor, stored)
     names = ("own_text_in_trash", "own_text_queued", "own_text_replacing", "in_paused_job")
     ids = {name: stored.photos[name]["id"] for name in names}
 
@@ -144,7 +131,7 @@ async def test_unfinished_and_trashed_photos_are_protected_too(
 async def test_migration_purges_caches_and_sends_no_event(stored: Stored, fleet: Fleet) -> None:
     protected_ids = {stored.photos[name]["id"] for name in PROTECTED}
     async with purge_api() as cdn:
-        settings = stored.settings | {"PHOTO_PURGE_URLS": cdn.url}
+        settings = stored.settings | {"PHOTO_PURGE_URLS": cdn.url, "PHOTO_PURGE_BATCH": "100"}
         await fleet.start_api("api,notify,reconcile", environment=settings)
         await until(lambda: protected_ids <= cdn.purged)
 

@@ -8,19 +8,17 @@ from dataclasses import replace
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
-from typing import Any
 
 import pytest
 
 from released.archives import SITE_ARCHIVE, SITE_HOME, extract
 from released.releases import latest_first, since
-from released.responses import find_changes
+from released.responses import MIGRATED_FIELDS, find_changes, without_fields
 from released.store_site import ORIGIN, URL, animation, file_hashes, small_photo
 from support.backups import Library
 from support.owners import Caller, http_session
 from support.servers.processes import Fleet, Space
 from support.snapshots import RESTORE, Server
-from support.waiting import until
 
 
 @pytest.fixture(params=latest_first(since("466932f")))
@@ -109,17 +107,20 @@ async def test_backup_is_restored_whole(
     assert "completely" in restored.output
     assert contents["files"].items() <= file_hashes(space).items()
 
+    migrated_ids = [old["id"] for name, old in contents["photos"].items() if name == "watermarked"]
+    lasting = partial(without_fields, fields=MIGRATED_FIELDS, ids=migrated_ids)
     api = await fleet.start_api("api", environment=environment)
     async with http_session() as http:
         admin = Caller(http, api.url, keys["admin"])
         for path, old in contents["lists"].items():
-            assert find_changes(old, await admin.json(path), path) == []
-        if revoked := contents.get("revoked_token"):  # by a ban, on a site with safeguards
+            assert find_changes(lasting(old), await admin.json(path), path) == []
+        if revoked := contents.get("revoked_token"):  # by a ban
             assert await replace(admin, secret=revoked).status("/photos") == 401
         visitor = replace(admin, secret="")
         statuses = {}
         for name, old in contents["photos"].items():
-            assert find_changes(old, await admin.json(f"/status/{old['id']}"), name) == []
+            new = await admin.json(f"/status/{old['id']}")
+            assert find_changes(lasting(old), new, name) == []
             statuses[name] = await visitor.status(f"/photos/{old['id']}/320")
         public = {"public", "covered", "watermarked"} & statuses.keys()  # earlier sites lack some
         restricted = {"hidden": 403, "rejected": 403, "held": 403}
@@ -143,14 +144,10 @@ async def test_backup_is_migrated_although_the_site_has_run_already(
         await server.run(*RESTORE, "--yes", **environment, RESTIC_CACHE_DIR=f"{home}/cache")
         api = await fleet.start_api("api", environment=environment)
         async with http_session() as http:
-            shown = partial(_shown, Caller(http, api.url), renditions)
-            await until(partial(shown, "800", "800-watermarked"))
-            assert await shown("320", "320")
+            visitor = Caller(http, api.url)
+            for linked, shown in (("800", "800-watermarked"), ("320", "320")):
+                path = renditions[linked]["url"].removeprefix(URL)
+                async with visitor.request("GET", path) as response:
+                    assert sha256(await response.read()).hexdigest() == renditions[shown]["sha256"]
         await api.terminate()
         await server.forget_stopped_roles()
-
-
-async def _shown(visitor: Caller, renditions: dict[str, Any], linked: str, expected: str) -> bool:
-    """Return whether the release's URL of the rendition *linked* gives the rendition *expected*."""
-    async with visitor.request("GET", renditions[linked]["url"].removeprefix(URL)) as response:
-        return sha256(await response.read()).hexdigest() == renditions[expected]["sha256"]

@@ -216,15 +216,14 @@ class Fleet:
             changes = NO_GATE | changes
         if host:
             changes |= {"PHOTO_HEALTH_HOST": host.address, "PHOTO_HTTP_HOST": host.address}
-        knows_open_nsfw = (source / "photo_pipeline/detectors/inference/nsfw_files.py").exists()
         variables = {
             **{k: v for k, v in os.environ.items() if not k.startswith("PHOTO_")},
             "PYTHONPATH": str(source),
             "PYTHONDONTWRITEBYTECODE": "",  # so that a copy of the source is compiled only once
             "PHOTO_HEALTH_PORT": str(port),
-            # It doubles the CPU time of a photo. Releases refuse settings that they do not know.
+            # It doubles the CPU time of a photo. A release that is being pinned stores tags.
             **({"PHOTO_UNDERSTANDING": "off"} if source == ROOT / "src" else {}),
-            **(USUAL_NSFW_MODEL if knows_open_nsfw else {}),
+            **USUAL_NSFW_MODEL,
             **({"HOME": str(folder), "TMPDIR": str(folder)} if folder else {}),
             **changes,
         }
