@@ -67,7 +67,7 @@ WARM_UP: Final = 200  # requests
 ROUNDS: Final = 5
 BATCH_SIZE: Final = 1000
 OWNER: Final = "ada"
-PRESETS: Final = '[default]\n[signed]\nserve = "signed"\n[gated]\ngate = "hold"\n'
+PRESETS: Final = '["*"]\nwatermark.unmarked = "served"\n[default]\n[signed]\nserve = "signed"\n[gated]\ngate = "hold"\n'
 
 Document = Mapping[str, Any]
 

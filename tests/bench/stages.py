@@ -33,6 +33,7 @@ from support.models import change_model_settings
 PHOTOS: Final = {"S": 12, "M": 6, "L": 4}
 ROUNDS: Final = 5
 COMPARED: Final = 3  # photos per set that are compared with plain Pillow's
+CREDIT: Final = {"year": "2027", "creator": "Mary Anning"}  # for the default watermark
 
 Renditions = Mapping[str, bytes]
 
@@ -56,7 +57,7 @@ def measure(photos: list[bytes], hdr_photos: list[bytes], rounds: int) -> dict[s
         "resize": lambda i: run_stage("resize", {ORIGINAL: photos[i]}),
         "watermark: plain Pillow": lambda i: rivals.plain_watermark(made[i], logo),
         "watermark: decode and encode": lambda i: rivals.recoded(made[i]),
-        "watermark": lambda i: run_stage("watermark", made[i]),
+        "watermark": lambda i: run_stage("watermark", made[i], placeholder_values=CREDIT),
         "detect: plain Pillow": lambda i: rivals.plain_detect(made[i]["640"]),
         "detect": lambda i: run_stage("detect", made[i], detectors=()),
         "detect: and its models": lambda i: run_stage("detect", made[i]),

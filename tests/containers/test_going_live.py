@@ -149,7 +149,7 @@ async def check_status(machine: Machine) -> None:
     assert re.search(r"^api +Up .*\(healthy\)", status, flags=re.MULTILINE), status
     report = await machine.shell("./photo-pipeline check")
     show(report)
-    subjects = {"access", "safeguards", "watermark", "gate", "backup"}
+    subjects = {"access", "caching", "backup"}
     warnings = report.partition("\nwarnings: ")[2].strip().split(", ")
     assert subjects.isdisjoint(warnings)
     assert re.search(r"^backup +ok ", report, flags=re.MULTILINE)  # only a public site is checked

@@ -47,7 +47,7 @@ def _filtered(photo: Image.Image, _: Random) -> Image.Image:
 
 
 def _watermarked(photo: Image.Image, *, tile: bool) -> Image.Image:
-    parameters = WatermarkParameters(renditions=["1280"], tile=tile)
+    parameters = WatermarkParameters(renditions=["1280"], text="Photo Pipeline", tile=tile)
     return decoded(watermark({"1280": as_jpeg(photo)}, parameters).pictures[0].data)
 
 

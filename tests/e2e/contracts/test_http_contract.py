@@ -177,6 +177,7 @@ CASES = [
     ),
     Case(200, "/downloads/{download}"),
     Case(404, "/downloads/nothing"),
+    Case(307, "/photos/{done}/1280"),
     Case(308, "/photos/{done}/w313"),
     Case(200, "/photos/{done}/original/"),
     Case(308, "/photos/\u0660{done}/original"),  # an Arabic-Indic zero

@@ -44,8 +44,8 @@ def test_sync(photo_pipeline: Service):
     photo = photo_pipeline.add_photo(metadata={"album": "a"})
     assert (photo.status, photo.moderation.verdict) == ("done", "passed")
     assert photo.detection["detectors"]["tags"]["reason"].startswith("turned off")
-    with urllib.request.urlopen(photo.renditions[0].url) as response:
-        assert len(response.read()) == photo.renditions[0].bytes
+    with urllib.request.urlopen(photo.renditions[-1].url) as response:
+        assert len(response.read()) == photo.renditions[-1].bytes
     webhook = photo_pipeline.wait_for_webhook(photo.id)
     event = verify_webhook(webhook.body, webhook.headers, photo_pipeline.webhook_secret)
     assert event.photo.metadata == {"album": "a"}

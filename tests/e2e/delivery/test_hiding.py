@@ -22,7 +22,7 @@ from support.waiting import until
 PRESETS = """
 [default]
 resize.sizes = [160, 320]
-watermark.renditions = ["320"]
+watermark = { renditions = ["320"], unmarked = "served" }
 detect = false
 """
 PICTURES = ("160", "320", "320-watermarked", "w128", "w128.webp", "w128-1x1", "w128-16x9")

@@ -91,8 +91,9 @@ async def test_a_picture_is_served_with_a_valid_signature_only(
         assert await refusal(fleet, target) == "invalid_signature", target
 
     public = await fleet.outcome(api, await fleet.upload(api, PHOTO))
-    assert "sig=" not in json.dumps(public)
-    assert await refusal(fleet, api.url + public["renditions"][0]["url"]) is None
+    for_visitors = [each for each in public["renditions"] if not each.get("reserved")]
+    assert "sig=" not in json.dumps(public | {"renditions": for_visitors})
+    assert await refusal(fleet, api.url + for_visitors[0]["url"]) is None
 
 
 async def test_every_reader_gets_working_urls(

@@ -33,6 +33,7 @@ resize.renditions = [
   { name = "moving", longest_side = 640, format = "webp", animation = "all" },
 ]
 resize.metadata.keep = ["caption"]
+watermark.unmarked = "served"
 detect.blur_plates = ["1280", "1280-watermarked", "tile", "moving"]
 detect.review_words = ["4827"]
 

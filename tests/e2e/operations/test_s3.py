@@ -68,7 +68,7 @@ async def test_a_hundred_megabytes_reach_s3_with_flat_memory(s3_fleet: Fleet) ->
 async def test_clients_fetch_pictures_from_s3(s3_fleet: Fleet, s3: S3Server) -> None:
     api = await s3_fleet.start_api("api,workers", environment=REDIRECT)
     document = await s3_fleet.outcome(api, await s3_fleet.upload(api, PHOTO))
-    rendition = document["renditions"][0]
+    rendition = next(each for each in document["renditions"] if not each.get("reserved"))
     url = f"{api.url}{rendition['url']}"
     http = s3_fleet.http
     async with http.get(url, allow_redirects=False) as response:
@@ -82,7 +82,7 @@ async def test_clients_fetch_pictures_from_s3(s3_fleet: Fleet, s3: S3Server) -> 
         assert hashlib.sha256(await response.read()).hexdigest() == rendition["sha256"]
         assert response.headers["Content-Type"] == rendition["content_type"]
         assert response.headers["Cache-Control"] == "public, max-age=31536000, immutable"
-        assert response.headers["Content-Disposition"].startswith('inline; filename="cat-small-')
+        assert response.headers["Content-Disposition"].startswith('inline; filename="photo-640')
     async with http.get(url, headers={"Range": "bytes=2-5"}) as response:
         assert (response.status, len(await response.read())) == (206, 4)
     async with http.get(url, headers={"If-None-Match": f'"{rendition["sha256"]}"'}) as response:

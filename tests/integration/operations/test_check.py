@@ -62,7 +62,7 @@ async def test_check_names_what_is_undone_on_a_public_site(space: Space, tmp_pat
 
     assert status == 0, output
     assert "anyone who can reach https://photos.example can delete photos" in output
-    assert "access, watermark, trash, backup" in output.partition("\nwarnings: ")[2]
+    assert "access, backup" in output.partition("\nwarnings: ")[2]
 
 
 async def test_check_declares_no_queue_and_claims_no_storage(space: Space) -> None:

@@ -13,6 +13,7 @@ from icu4py.breakers import CharacterBreaker, LineBreaker
 from PIL import ImageStat
 
 from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN, fill, placeholders, shorten
+from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
 from photo_pipeline.imaging.watermark.arrangement import (
     LEGIBLE_PX,
@@ -86,7 +87,10 @@ def choose(
             reasons.append(str(error))
     if style.image is not None:
         return Choice(style, None, reasons)
-    for template in (style.text, style.fallback_text):
+    templates = [style.text, style.fallback_text]
+    if style.text == WATERMARK_TEXT and "creator" not in values:  # so usual that it needs no note
+        templates = [style.fallback_text]
+    for template in templates:
         if not placeholders(template):
             return _fixed_text(style.model_copy(update={"text": template}), size, reasons)
         try:

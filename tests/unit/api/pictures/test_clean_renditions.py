@@ -194,4 +194,5 @@ async def test_without_keys_each_url_of_the_status_document_gives_its_picture() 
 async def test_default_watermark_is_a_copyright_notice(site, fields, text) -> None:
     photo_id = await site.publish(taken_at="2021-05-01T12:00:00", **fields)
 
-    assert (await site.key.json(f"/status/{photo_id}"))["facts"]["watermark"]["text"] == text
+    facts = (await site.key.json(f"/status/{photo_id}"))["facts"]["watermark"]
+    assert (facts["text"], facts.get("notes")) == (text, None)
