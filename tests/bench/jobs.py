@@ -146,7 +146,7 @@ async def measure(
     await one_after_another(api, photos, WARM_UP_S, http)
     report("idle", await one_after_another(api, photos, seconds / 2, http))
     begin = time.monotonic()
-    body = {"action": "reprocess", "photos": {}, "to": preset}
+    body = {"action": "reprocess", "photos": {}, "to": preset, "state": "paused"}
     request = (
         http.post(f"{api.url}/jobs", json=body)
         if preset
@@ -155,6 +155,9 @@ async def measure(
     async with request as response:
         response.raise_for_status()
         job = await response.json()
+    if preset:
+        path = f"{api.url}/jobs/{job['id']}"
+        await http.post(path, json={"state": "running"}, raise_for_status=True)
     print(f"job over {job['total']} photos, accepted in {time.monotonic() - begin:.2f} s")
     url = f"{api.url}/jobs/{job['id']}"
     await asyncio.sleep(WARM_UP_S)

@@ -33,8 +33,7 @@ class Site:
     reconcile: RoleProcess
 
     async def create_job(self, action: str, terms: dict[str, Any]) -> str:
-        body = {"action": action, "photos": terms}
-        return (await self.api.json("/jobs", "POST", 202, json=body))["id"]
+        return (await self.api.start_job(action, terms))["id"]
 
     async def finished(self, job_id: str) -> dict[str, Any]:
         return await self.api.finished_job(job_id, within_s=300)

@@ -42,7 +42,7 @@ async def test_photos_return_whole_from_the_trash(
             await photos.judge(name, "reject")
 
         for action in ("delete", "restore"):
-            job = await photos.api.json("/jobs", "POST", 202, json={"action": action, "photos": {}})
+            job = await photos.api.start_job(action, {})
             for kill in range(kills):
                 await _until_done(photos.api, job["id"], count * kill // kills + 1)
                 service.kill()

@@ -51,7 +51,7 @@ class Site:
         return {item["id"] for item in found["items"]}
 
     async def run_job(self, action: str, **photos: Any) -> dict[str, Any]:
-        job = await self.api.json("/jobs", "POST", 202, json={"action": action, "photos": photos})
+        job = await self.api.start_job(action, photos)
         return await self.api.finished_job(job["id"])
 
 

@@ -91,7 +91,7 @@ async def test_client_and_commands_restore_from_the_trash(new_client, fleet: Fle
     await client.delete(ada)
     await client.delete(grace)
     assert (await client.wait_for_job((await client.hide_all(owner="ada")).id)).in_trash == 1
-    job = await client.restore_all(owner="ada", deleted_from=start)
+    job = await client.restore_all(owner="ada", deleted_from=start, confirm=True)
     assert (await client.wait_for_job(job.id)).done == 1
     assert await trash() == {grace}
 

@@ -145,7 +145,7 @@ async def _hide_all_despite_a_kill(
     existing = {"status": {"$ne": "deleted"}}
     public = {**existing, "private": {"$ne": True}}
     total = await database["photos"].count_documents(existing)
-    job = await operator.json("/jobs", "POST", 202, json={"action": "hide", "photos": {}})
+    job = await operator.start_job("hide", {})
     doomed = await fleet.start("reconcile", environment=environment, ready=False)
     await _job_reaches(operator, job["id"], "done")
     doomed.kill()

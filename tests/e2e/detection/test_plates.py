@@ -116,7 +116,7 @@ async def test_no_picture_or_text_has_the_number(fleet: Fleet, http: aiohttp.Cli
     }
     api = await fleet.start_api(ROLES, environment=models)
     operator = Caller(http, api.url, OPERATOR)
-    owner = await operator.token("seller")
+    owner = await operator.token("seller", preset="cars")
     assert shows_number(car().reduce(4))
     served = {}
     for kind, data in _files().items():

@@ -208,7 +208,7 @@ async def test_an_archive_that_is_switched_on_later_is_completed(
     settings = read_settings({**space.environment, "PHOTO_ARCHIVE_URL": root.as_uri()})
 
     async def begin() -> tuple[int, dict[str, Any]]:
-        body = {"action": "archive", "photos": {}}
+        body = {"action": "archive", "photos": {"status": "done,failed"}}
         async with fleet.http.post(f"{api.url}/jobs", json=body) as response:
             return response.status, await response.json()
 

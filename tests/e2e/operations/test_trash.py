@@ -158,7 +158,7 @@ async def test_job_restores_the_deletions_of_a_period(site: Site, owner: str) ->
     assert (await site.run_job("delete", deleted_from=since))["total"] == 0
     assert (await site.run_job("restore", deleted_from=since))["done"] == 2
     assert await site.listed(f"owner={owner}") == {photos.ids["a"], photos.ids["b"]}
-    body = {"action": "restore", "photos": {"folder": "a"}}
+    body = {"action": "restore", "photos": {"folder": "a"}, "state": "paused"}
     assert "deleted_from" in (await site.api.json("/jobs", "POST", 400, json=body))["detail"]
 
 

@@ -68,7 +68,8 @@ async def test_token_searches_corrects_and_edits_only_its_photos(
         await _finds(ada, f"/photos/{cat}/similar", {copy})
         assert await ada.status(f"/photos/{foreign}/similar") == 404
 
-        portrait = await _add(ada, "astronaut.jpg", preset="guarded")
+        ada = await operator.token("ada", preset="guarded")
+        portrait = await _add(ada, "astronaut.jpg")
         path, before = f"/photos/{portrait}", await _done(ada, portrait)
         assert before["facts"]["watermark"]["text"] == "© Ada"
         corrected = await ada.json(f"{path}/upload", "PATCH", json={"creator": "A. L."})

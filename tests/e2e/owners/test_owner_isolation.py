@@ -119,8 +119,8 @@ class Platform:
     alone: dict[str, Any] = field(default_factory=dict)
 
     async def upload(self, caller: Caller, data: bytes, **fields: str) -> str:
-        """Upload a photo with the preset ``small``, wait for its outcome, and return its id."""
-        status, body = await caller.upload(data, **{"preset": "small", **fields})
+        """Upload a photo and return its id once it has an outcome."""
+        status, body = await caller.upload(data, **fields)
         assert status == 202, body
 
         async def ended() -> bool:
@@ -172,7 +172,9 @@ async def platform(
     async with Fleet(new_space(servers, folder)) as fleet, http_session() as http:
         api = await fleet.start_api("api,workers,search,reconcile", environment=environment)
         operator = Caller(http, api.url, OPERATOR)
-        found = Platform(operator, await operator.token(ADA), await operator.token(OTHER))
+        found = Platform(
+            operator, *[await operator.token(each, preset="small") for each in (ADA, OTHER)]
+        )
         for data in (CAT, smaller_cat()):
             found.own.append(await found.upload(found.ada, data, batch="shared"))
         await until(lambda: _finds(operator, "about=a cat", found.own))
@@ -182,14 +184,15 @@ async def platform(
         texts = dict.fromkeys(("filename", "folder", "caption", "creator"), PLANTED)
         texts |= {"batch": "shared", "taken_at": "2019-07-14"}
         coffee = (SAMPLES / "coffee-gps.jpg").read_bytes()
-        for data, fields in (
-            (CAT, {}),
-            (smaller_cat(), {"preset": "members"}),
-            (coffee, {"batch": PLANTED}),
-            (CAT[:3000], {}),  # it fails
-            (CAT, {}),
+        member = await operator.token(OTHER, preset="members")
+        for caller, data, fields in (
+            (found.other, CAT, {}),
+            (member, smaller_cat(), {}),
+            (found.other, coffee, {"batch": PLANTED}),
+            (found.other, CAT[:3000], {}),  # it fails
+            (found.other, CAT, {}),
         ):
-            found.foreign.append(await found.upload(found.other, data, **texts | fields))
+            found.foreign.append(await found.upload(caller, data, **texts | fields))
         await found.other.json(f"/photos/{found.foreign[-1]}", "DELETE", 202)
         await until(lambda: _finds(operator, "about=a cup of coffee", found.foreign[2:3]))
         yield found

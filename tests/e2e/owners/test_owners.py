@@ -203,8 +203,9 @@ async def test_token_has_at_most_the_rights_of_its_key(apis: Apis, owner: str) -
         body = {"owner": owner, "scopes": ["upload"], **fields}
         assert await guest.status("/tokens", "POST", json=body) == status
     token = await guest.token(owner, scopes=["upload"])
-    body = await accepted(token, owner="eve", preset="web")
-    assert ignored(body) == ["owner", "preset"]
+    assert (await token.upload(PHOTO, preset="web"))[1]["code"] == "preset_not_allowed"
+    body = await accepted(token, owner="eve")
+    assert ignored(body) == ["owner"]
     document = await apis.one.json(f"/status/{body['id']}")
     assert (document["owner"], document["preset"]) == (owner, "default")
     assert (await token.upload(PHOTO))[1]["code"] == "daily_limit"

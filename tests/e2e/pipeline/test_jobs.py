@@ -38,7 +38,8 @@ async def test_an_upload_overtakes_a_job_and_its_photos_stay_found(
             await database["photos"].insert_many(copies)
 
     async with fleet.http.post(
-        f"{api.url}/jobs", json={"action": "reprocess", "photos": {}, "to": "large"}
+        f"{api.url}/jobs",
+        json={"action": "reprocess", "photos": {"preset": "default"}, "to": "large"},
     ) as response:
         job = await response.json()
     assert (job["total"], job["left"]) == (MANY + 2, MANY + 2)

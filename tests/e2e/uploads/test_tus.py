@@ -117,11 +117,11 @@ async def test_discovery_and_preflight_need_no_key(site: Site) -> None:
 
 
 async def test_any_process_continues_and_the_fields_apply(site: Site, tus: TusClient) -> None:
-    fields = {"name": "ü.jpg", "type": "image/jpeg", "relativePath": "trip/ü.jpg", "presets": "?"}
+    fields = {"name": "ü.jpg", "type": "image/jpeg", "relativePath": "trip/ü.jpg", "captions": "?"}
     fields |= {"preset": "web", "caption": "Cats", "metadata": '{"a": 1}', "focal_point": "0.5,1"}
     created = await tus.post(len(CAT), CAT[:100], background="perhaps", **fields)
     assert (created.status, created.headers["Upload-Offset"]) == (201, "100")
-    assert created.headers["Ignored-Parameters"] == "background, presets"
+    assert created.headers["Ignored-Parameters"] == "background, captions"
     lifetime = parsedate_to_datetime(created.headers["Upload-Expires"]) - utc_now()
     assert timedelta(hours=23) < lifetime <= timedelta(days=1)
     path, second = created.headers["Location"], site.at_second(tus)
@@ -261,14 +261,14 @@ async def test_upload_belongs_to_its_key_or_owner(site: Site, tus: TusClient) ->
     _, eve = await site.user()
     other_key = TusClient(replace(site.back_end, secret=OTHER_KEY))
     of_key = await tus.create(len(CAT), owner=owner)
-    of_ada = await ada.create(len(CAT), owner="eve", metadata='{"by": "ada"}', preset="default")
+    of_ada = await ada.create(len(CAT), owner="eve", metadata='{"by": "ada"}')
     for path, strangers in ((of_key, (ada, other_key)), (of_ada, (eve, other_key))):
         for stranger in strangers:
             responses = [await stranger.send(method, path) for method in ("HEAD", "DELETE")]
             responses.append(await stranger.patch(path, 0, CAT))
             assert [response.status for response in responses] == [404] * 3
     assert (await tus.patch(of_ada, 0, CAT)).status == 404  # an operator can only end it
-    renewed = TusClient(await site.back_end.token(owner))
+    renewed = TusClient(await site.back_end.token(owner, preset="web"))
     photo = await site.photo(await renewed.patch(of_ada, 0, CAT), CAT)
     assert (photo["owner"], photo["preset"], photo["metadata"]) == (owner, "web", {"by": "site"})
 
@@ -352,7 +352,9 @@ async def test_upload_of_the_last_release_is_idle_from_its_creation(site: Site) 
 async def test_rules_of_the_token_that_finishes_an_upload_apply(site: Site) -> None:
     owner, ada = await site.user({"preset": "default"})
     path = await ada.create(len(CAT), creator="Grace", caption="Cats")
-    stricter = TusClient(await site.back_end.token(owner, preset="web", creator="Ada"))
+    stricter = TusClient(
+        await site.back_end.token(owner, preset="web", creator="Ada", private=True)
+    )
     photo = await site.photo(await stricter.patch(path, 0, CAT), CAT)
     assert (photo["preset"], photo["creator"], photo["caption"]) == ("web", "Ada", "Cats")
 
@@ -370,7 +372,8 @@ async def test_unset_and_misspelt_keys_are_ignored_and_named(site: Site, tus: Tu
     unset = {"creator": "undefined", "alt_text": "null", "preset": "undefined"}
     misspelt = {"altText": "A cat", "focalPoint": "0,0", "Preset": "web", "größe": "1"}
     names = {"filename": "undefined", "name": "cat.jpg", "filetype": "image/jpeg"}
-    response = await tus.post(len(CAT), CAT, **unset, **misspelt, **names)
+    # A public upload would be refused for its preset.
+    response = await tus.post(len(CAT), CAT, private="true", **unset, **misspelt, **names)
     ignored = response.headers["Ignored-Parameters"].split(", ")
     assert set(map(unquote, ignored)) == {*unset, *misspelt}
     photo = await site.photo(response, CAT)

@@ -62,7 +62,7 @@ async def operator(app):
 
 
 async def finished(world, **fields):
-    photo = make_photo(owner="ada", **fields)
+    photo = make_photo(**{"owner": "ada", **fields})
     await world.blobs.write(photo.original, b"photo")
     await world.accept(photo)
     await world.run()

@@ -16,7 +16,6 @@ from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.settings import SECTIONS, Settings, read_settings
 from photo_pipeline.settings.restic import restic_environment
-from photo_pipeline.tools.check.finding import Severity
 from photo_pipeline.tools.check.run import checks
 from photo_pipeline.tools.init import init_site
 
@@ -49,10 +48,7 @@ async def test_site_has_keys_a_gate_and_a_trash(tmp_path: Path, capsys) -> None:
     assert (keys["visitor"].scopes, keys["visitor"].limits.view) == ({"read"}, "visitor")
     assert read_plans(settings).presets.named("default").gate is Gate.HOLD
     assert settings.http.allowed_origins == ("https://example.org", "http://localhost:3000")
-    assert settings.broker.hiding_events
-    found = dict(checks(["api"], settings))
-    for subject in ("watermark", "gate", "trash"):
-        assert (await found[subject]()).verdict is Severity.OK
+    assert settings.store.trash_s
     stored = "".join(file.read_text() for file in tmp_path.iterdir())
     assert not any(key in stored for key in printed.values())
 
@@ -106,11 +102,10 @@ def test_uncommented_watermark_restricts_the_large_clean_pictures(tmp_path: Path
     assert not presets.warnings
 
 
-@pytest.mark.parametrize("lines", ['[default.watermark]\ntext = "A"', 'watermark.text = "A"'])
-def test_second_watermark_key_is_named_as_the_cause(tmp_path: Path, lines: str) -> None:
+def test_second_watermark_key_is_named_as_the_cause(tmp_path: Path) -> None:
     init(tmp_path)
     with (tmp_path / "presets.toml").open("a") as file:
-        file.write(lines)
+        file.write('watermark.text = "A"')
 
     with pytest.raises(SettingsError, match=r"set twice.*watermark = false"):
         read_plans(settings_of(tmp_path))

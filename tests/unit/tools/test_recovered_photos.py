@@ -177,7 +177,8 @@ async def test_blocked_upload_stays_blocked(backup: Backup) -> None:
 
 
 async def test_queued_upload_and_transfer_are_recorded(site: FakeSite) -> None:
-    status, accepted = await site.owner.upload(PICTURE, preset="signed")
+    owner = await site.operator.token("ada", preset="signed")
+    status, accepted = await owner.upload(PICTURE)
     assert status == 202
     record = await read_upload_record(accepted["id"], site.world.blobs)
     assert (record.owner, record.preset) == ("ada", "signed")

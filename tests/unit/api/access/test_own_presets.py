@@ -93,7 +93,8 @@ async def test_token_and_upload_url_have_one_preset(key, fields, preset, other) 
     anybody = replace(key, secret="")
 
     assert await listed(token) == {preset: True}
-    assert await preset_of_upload(key, token, preset=other) == preset
+    assert await preset_of_upload(key, token) == preset
+    assert (await token.upload(PHOTO, preset=other))[0] == 403
     assert (await anybody.upload(PHOTO, path=url, preset=other))[0] == 400
     assert await preset_of_upload(key, anybody, path=url) == preset
 

@@ -107,12 +107,11 @@ async def test_uploads_upload_urls_and_edits_share_the_daily_limit(site: Site) -
 
 @pytest.mark.usefixtures("default_of_one")
 async def test_owners_limit_overrides_the_default(site: Site) -> None:
-    await site.limit(0)
-    assert await site.patch(site.ada, edit={"rotate": 90}) == "daily_limit"
-    await site.limit(None)
     assert await uploads(site.ada, 2) == [202, 429]
     await site.limit(2)
     assert await uploads(site.ada, 2) == [202, 429]
+    await site.limit(None)
+    assert await site.patch(site.ada, edit={"rotate": 90}) == "daily_limit"
 
 
 async def test_refused_and_repeated_uploads_do_not_count(site: Site) -> None:

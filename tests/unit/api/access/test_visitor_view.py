@@ -67,7 +67,7 @@ REFUSED_TERMS = {
 @pytest.fixture
 async def ids(world: World) -> dict[str, str]:
     photos = {
-        "public": make_photo(title="Harbour", **INTERNAL),
+        "public": make_photo(title="Harbour", texts={"title": "Harbour"}, **INTERNAL),
         "private": make_photo(title=f"Harbour {WORD}", private=True, **INTERNAL),
     }
     for photo in photos.values():

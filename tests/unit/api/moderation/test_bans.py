@@ -127,10 +127,10 @@ async def test_key_publishes_nothing_of_a_banned_owner(key):
     assert not await is_private(key, draft["id"])
 
 
-async def test_transfer_to_a_banned_owner_does_not_publish(key):
+async def test_transfer_to_a_banned_owner_does_not_publish(world, key):
     await ban(key)
-    _, draft = await key.upload(PHOTO, private="true")
+    draft = await finished(world, private=True, owner="bob")
 
-    await key.json(f"/photos/{draft['id']}", "PATCH", json={"owner": "ada", "private": False})
+    await key.json(f"/photos/{draft.id}", "PATCH", json={"owner": "ada", "private": False})
 
-    assert await is_private(key, draft["id"])
+    assert await is_private(key, draft.id)

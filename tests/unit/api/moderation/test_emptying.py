@@ -31,7 +31,7 @@ async def stored(site: FakeSite) -> Photo:
 
 
 async def create_job(site: FakeSite) -> str:
-    job = await site.json("POST", "/jobs", 202, json={"action": "empty_trash", "photos": {}})
+    job = await site.operator.start_job("empty_trash", {})
     assert job["total"] == 1
     created_at = utc_now()
 

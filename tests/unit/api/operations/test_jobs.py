@@ -12,6 +12,8 @@ from photo_pipeline.domain.status import PhotoStatus
 from support.api import Client
 from support.pipeline import World, make_photo
 
+ENDED = {"status": "done,failed"}
+
 
 async def _post(client: Client, path: str, body: Any) -> tuple[int, dict[str, Any]]:
     async with client.post(path, json=body) as response:
@@ -48,9 +50,10 @@ async def test_a_job_has_the_photos_that_the_list_finds(
     world: World, client: Client, photos: dict[str, Any], total: int
 ) -> None:
     await _photos(world)
-    status, job = await _post(client, "/jobs", {"action": "delete", "photos": photos})
+    body = {"action": "delete", "photos": photos, "state": "running" if photos else "paused"}
+    status, job = await _post(client, "/jobs", body)
     assert (status, job["total"], job["left"]) == (202, total, total)
-    assert job["state"] == ("running" if total else "done")
+    assert job["state"] == (body["state"] if total else "done")
     assert job["photos"] == photos
 
 
@@ -93,7 +96,11 @@ async def test_chosen_photos_count_once_and_only_if_they_exist(
         ({"action": "delete", "photos": {}, "to": "web"}, 400, "to: only for reprocess"),
         ({"action": "reprocess", "photos": {}, "to": "wbe"}, 422, "unknown preset 'wbe'"),
         ({"action": "reprocess", "photos": {}, "from_stage": "frist"}, 422, "unknown stage"),
-        ({"action": "restore", "photos": {"status": "failed"}}, 400, "status: must be deleted"),
+        (
+            {"action": "restore", "photos": {"status": "failed"}, "state": "paused"},
+            400,
+            "status: must be deleted",
+        ),
     ],
 )
 async def test_a_mistake_is_named(
@@ -132,7 +139,7 @@ async def test_delayed_deletion_gets_no_work_before_its_time(
 ) -> None:
     await _photos(world)
     jobs = client.app[SERVICES].stores.jobs
-    _, job = await _post(client, "/jobs", {"action": "delete", "photos": {}, "begins_in_s": 600})
+    _, job = await _post(client, "/jobs", {"action": "delete", "photos": ENDED, "begins_in_s": 600})
     await jobs.begin_due()
     assert await jobs.to_do() == []
     begins_at = datetime.fromisoformat(job["begins_at"])
@@ -144,7 +151,7 @@ async def test_delayed_deletion_gets_no_work_before_its_time(
 @pytest.mark.mongodb
 async def test_delayed_job_can_be_undone(world: World, client: Client) -> None:
     await _photos(world)
-    body = {"action": "delete", "photos": {}, "begins_in_s": 30}
+    body = {"action": "delete", "photos": ENDED, "begins_in_s": 30}
     status, job = await _post(client, "/jobs", body)
     assert (status, job["state"], job["left"]) == (202, "running", 2)
     begins_at, created_at = (
@@ -153,7 +160,7 @@ async def test_delayed_job_can_be_undone(world: World, client: Client) -> None:
     assert begins_at - created_at == timedelta(seconds=30)
     _, stopped = await _post(client, f"/jobs/{job['id']}", {"state": "stopped"})
     assert (stopped["state"], stopped["left"]) == ("stopped", 2)
-    _, job = await _post(client, "/jobs", {"action": "delete", "photos": {}})
+    _, job = await _post(client, "/jobs", {"action": "delete", "photos": ENDED})
     assert job["begins_at"] is None
 
 

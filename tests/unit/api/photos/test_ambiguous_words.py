@@ -67,7 +67,7 @@ async def test_job_searches_for_the_word_and_names_it(client: Client, action: st
 
 @pytest.mark.parametrize("action", ["delete", "hide", "unhide"])
 async def test_job_that_deletes_hides_or_publishes_is_refused(client: Client, action: str) -> None:
-    body = {"action": action, "photos": {"q": "regatta -4k"}}
+    body = {"action": action, "photos": {"q": "regatta -4k"}, "state": "paused"}
     problem = await _json(client, "POST", "/jobs", 400, json=body)
     assert "photos: q: '-4k' is ambiguous" in problem["detail"]
     assert (await _json(client, "GET", "/jobs"))["items"] == []

@@ -130,7 +130,8 @@ async def selected(
     client: Client, world: World, action: str, terms: Mapping[str, str]
 ) -> list[str] | None:
     """Return the photos of a new job, or None if the API refuses the term."""
-    async with client.post("/jobs", json={"action": action, "photos": terms}) as response:
+    body = {"action": action, "photos": terms, "state": "paused"}
+    async with client.post("/jobs", json=body) as response:
         if response.status == 400:
             return None
         assert response.status == 202, await response.text()

@@ -102,7 +102,7 @@ async def test_a_search_that_finds_too_much_is_refused(
     monkeypatch.setattr(photo_choice, "MAX_IDS", 1)
     for _ in range(2):
         await _finished(world)
-    async with client.post("/photos/download", json={"photos": {}}) as response:
+    async with client.post("/photos/download", json={"photos": {}, "all": True}) as response:
         assert response.status == 400
         assert "more than 1 photos match" in (await response.json())["detail"]
 

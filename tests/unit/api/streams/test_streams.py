@@ -26,6 +26,7 @@ from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.domain.messages import StatusEvent, status_hint
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import StoreUnavailableError
+from photo_pipeline.urls.public_url import PublicUrl
 from support.api import Client, partial_app
 from support.fakes.photos import FakePhotos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
@@ -60,6 +61,7 @@ def photos() -> FailingPhotos:
 async def client(photos: FailingPhotos, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Client]:
     for endpoint in (websocket, server_sent_events):  # this application has no access control
         monkeypatch.setattr(endpoint, "wait_until_refused", lambda _: asyncio.Event().wait())
+        monkeypatch.setattr(endpoint, "public_url_for", lambda _: PublicUrl())
     async with running_change_feed(photos) as feed:
         app = partial_app(
             photos=photos,

@@ -63,7 +63,8 @@ async def test_unset_javascript_values_count_as_not_sent(
     client: Client, world: World, text: str
 ) -> None:
     names = ["preset", "focal_point", "metadata", "alt_text", "creator", "folder", "caption"]
-    fields = [("caption", "Ships"), *((name, text) for name in names)]
+    # A public upload would be refused for its preset.
+    fields = [("caption", "Ships"), ("private", "true"), *((name, text) for name in names)]
     accepted = await _upload(client, [*fields, ("headline", f"{text} island"), ("owner", text)])
     assert [each["field"] for each in accepted["ignored"]] == names
     photo = await world.photos.get(accepted["id"])

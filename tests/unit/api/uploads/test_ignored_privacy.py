@@ -40,6 +40,14 @@ async def test_refusal_beside_a_valid_private_names_the_other_field(key) -> None
     assert "remove or rename that field" in problem["detail"]
 
 
+@pytest.mark.parametrize("metadata", ['{"private":"maybe"}', '{"isPrivate":true}'])
+async def test_ignored_privacy_in_the_metadata_of_filepond_is_refused(key, metadata) -> None:
+    form = aiohttp.FormData({"file": metadata})
+    form.add_field("file", PHOTO, filename="draft.jpg")
+
+    assert "private=true" in (await key.json("/upload/", "POST", 400, data=form))["detail"]
+
+
 async def test_clear_privacy_is_accepted(key) -> None:
     public_only = await key.token("ada", private=False)
     for sender, fields in [
