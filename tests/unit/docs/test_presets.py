@@ -52,8 +52,9 @@ def test_the_presets_of_the_pages_are_valid() -> None:
     shop, *_ = examples["docs/reference/presets.md"]
     sizes = make_presets(tomllib.loads(shop), stages).named("shop").stages["resize"]["sizes"]
     assert list(sizes) == [2048, 640]
-    held, _ = examples["docs/reference/moderation.md"]
-    assert make_presets(tomllib.loads(held), stages).named("community").gate is Gate.HOLD
+    without_moderators, family = examples["docs/reference/moderation.md"]
+    assert make_presets(tomllib.loads(without_moderators), stages).named(None).gate is Gate.OFF
+    assert make_presets(tomllib.loads(family), stages).named("family").gate is Gate.HOLD
     signed, sold = examples["docs/reference/access.md"]
     assert make_presets(tomllib.loads(sold), stages).named("agency").reserved
     assert make_presets(tomllib.loads(signed), stages).named("members").serve is Serve.SIGNED

@@ -107,9 +107,9 @@ def presets(**table: Any) -> Any:
 
 
 def test_the_gate_is_part_of_the_preset_version() -> None:
-    off, hold = presets().named("gated"), presets(gate="hold").named("gated")
+    off, hold = presets(gate="off").named("gated"), presets(gate="hold").named("gated")
     assert (off.gate, hold.gate) == (Gate.OFF, Gate.HOLD)
-    assert off.version == presets(gate="off").named("gated").version
+    assert hold.version == presets().named("gated").version
     assert len({off.version, hold.version, presets(gate="block").named("gated").version}) == 3
 
 

@@ -181,8 +181,9 @@ async def test_repeated_erasure_starts_one_job(back_end: Caller) -> None:
 
 async def test_only_the_back_end_edits_with_a_looser_preset(world: World) -> None:
     stages = load_all()
-    own = make_presets({"default": {"watermark": {"unmarked": "withheld"}}}, stages).named(None)
-    plans = Plans(make_presets({"default": {"watermark": False}}, stages), stages)
+    strict = {"gate": "off", "watermark": {"unmarked": "withheld"}}
+    own = make_presets({"default": strict}, stages).named(None)
+    plans = Plans(make_presets({"default": strict | {"watermark": False}}, stages), stages)
     async with TestServer(api_over(world, plans=plans)) as server, aiohttp.ClientSession() as http:
         back_end = Caller(http, str(server.make_url("")))
         for caller, withheld in ((await back_end.token("eve"), True), (back_end, False)):

@@ -43,7 +43,7 @@ RESTRICTING: list[tuple[dict[str, Any], str, Any, Stricter]] = [
     (BLURRED, "detect.blur_plates", ["1280"], Stricter.ACCESS),
     ({"detect.blur_plates": ["1280"]}, "detect.blur_faces", ["1280"], Stricter.ACCESS),
     (BLURRED | {"detect.unblurred": "signed"}, "detect.unblurred", "withheld", Stricter.ACCESS),
-    ({}, "gate", "hold", Stricter.GATE),
+    ({"gate": "off"}, "gate", "hold", Stricter.GATE),
     (GATED, "gate", "block", Stricter.GATE),
     (
         GATED | {"detect.detectors": ["unsafe"]},

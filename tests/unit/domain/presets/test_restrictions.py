@@ -37,7 +37,8 @@ STRICTER: list[tuple[dict[str, Any], dict[str, Any]]] = [
 
 
 def preset(table: dict[str, Any]) -> Preset:
-    return make_presets({"web": table}, STAGES).named("web")
+    """Return a preset that has a gate only if *table* names one."""
+    return make_presets({"web": {"gate": "off"} | table}, STAGES).named("web")
 
 
 @pytest.mark.parametrize(("loose", "strict"), STRICTER)

@@ -64,7 +64,8 @@ def test_check_that_holds_no_photo_gets_a_warning(
     "table",
     [
         CHECKED,
-        {"judging": True},
+        {"gate": "off", "judging": True},
+        {"judging": True, "detect": False},
         {"gate": "hold", "judging": True, "detect": {"review_stages": ["judging"]}},
     ],
 )
@@ -93,7 +94,7 @@ def test_photo_that_keeps_its_stages_gets_the_check_but_no_further_picture() -> 
 @pytest.mark.parametrize("new", [{"late": True}, {"detect": False}, {"vision": {"suffix": "new"}}])
 def test_photo_keeps_its_check_with_its_gate(combine: Any, new: dict[str, Any]) -> None:
     own = preset(CHECKED)
-    combined = combine(own, preset(new))
+    combined = combine(own, preset(new | {"gate": "off"}))
 
     order = list(combined.stages)
     assert order.index("vision") < order.index("detect")
