@@ -26,6 +26,8 @@ WITHIN_MS: Final = 120_000
 SETTINGS: Final = {
     "PHOTO_HTTP_PORT": "0",
     "PHOTO_HEALTH_PORT": "0",
+    # A model may hold a sample, whose tile would then have no picture.
+    "PHOTO_PRESETS_FILE": str(HERE.parents[1] / "tests/support/servers/no_gate.toml"),
     # With these two, the web UI looks as it does after `make run`.
     "PHOTO_UNDERSTANDING": "search",
 }

@@ -67,7 +67,16 @@ WARM_UP: Final = 200  # requests
 ROUNDS: Final = 5
 BATCH_SIZE: Final = 1000
 OWNER: Final = "ada"
-PRESETS: Final = '["*"]\nwatermark.unmarked = "served"\n[default]\n[signed]\nserve = "signed"\n[gated]\ngate = "hold"\n'
+PRESETS: Final = """
+["*"]
+watermark.unmarked = "served"
+[default]
+gate = "off"
+[signed]
+serve = "signed"
+[gated]
+gate = "hold"
+"""
 
 Document = Mapping[str, Any]
 

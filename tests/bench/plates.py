@@ -40,6 +40,7 @@ from support.cars import shows_number
 
 PRESETS: Final = """
 [default]
+gate = "off"
 resize.sizes = [2048]
 watermark = false
 

@@ -146,7 +146,7 @@ async def test_photo_is_not_unknown_while_the_primary_waits_for_a_majority(
 @pytest.mark.long
 async def test_no_public_picture_fails_during_a_failover(tmp_path: Path, data_folder: Path) -> None:
     presets = tmp_path / "presets.toml"
-    presets.write_text('[default]\n[gated]\ngate = "hold"\n')
+    presets.write_text('[default]\ngate = "off"\n[gated]\ngate = "hold"\n')
     (tmp_path / "sitecustomize.py").write_text(ENDLESS_OPERATIONS)
     endless_operations = {"PYTHONPATH": f"{tmp_path}{os.pathsep}{ROOT / 'src'}"}
     async with embedded_cluster(data_folder) as cluster:

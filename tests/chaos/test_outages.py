@@ -235,7 +235,7 @@ async def test_pictures_follow_changes_at_another_api_and_outlast_frozen_servers
     fleet: Fleet, servers: EmbeddedServers, tmp_path: Path
 ) -> None:
     presets = tmp_path / "presets.toml"
-    presets.write_text('[default]\n[watermarked]\nwatermark.unmarked = "withheld"\n')
+    presets.write_text('[default]\ngate = "off"\n[watermarked]\nwatermark.unmarked = "withheld"\n')
     keys = {"PHOTO_API_KEYS": KEYS, "PHOTO_PRESETS_FILE": str(presets)}
     writing, serving = await asyncio.gather(
         fleet.start_api("api,workers", environment=keys), fleet.start_api(environment=keys)

@@ -25,6 +25,9 @@ from support.waiting import until
 PHOTO = SAMPLES / "cat-small.jpg"
 LARGE = SAMPLES / "dandelion-16mp.jpg"
 PRESETS = """
+[default]
+gate = "off"
+
 [proof]
 watermark = { unmarked = "withheld" }
 [gated]

@@ -15,6 +15,9 @@ from support.waiting import until
 PHOTO = SAMPLES / "coffee-gps.jpg"
 SECRET = "the-secret-of-this-test"  # noqa: S105
 PRESETS = """
+[default]
+gate = "off"
+
 [proof]
 watermark = { renditions = ["1280"], unmarked = "withheld" }
 [small]

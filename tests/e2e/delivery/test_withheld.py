@@ -11,6 +11,9 @@ from support.waiting import until
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
 PRESETS = """\
+[default]
+gate = "off"
+
 [open]
 resize = { sizes = [800, 640, 500] }
 watermark = { renditions = ["800"] }

@@ -19,7 +19,7 @@ async def _moderation(fleet: Fleet, api: RoleProcess, photo_id: str) -> Any:
 
 async def test_blocked_picture_is_held_in_any_form(fleet: Fleet, tmp_path: Path) -> None:
     presets = tmp_path / "presets.toml"
-    presets.write_text('[gated]\ngate = "hold"\n')
+    presets.write_text('[default]\ngate = "off"\n[gated]\ngate = "hold"\n')
     environment = {"PHOTO_PRESETS_FILE": str(presets)}
     api = await fleet.start_api("api,resize,watermark", environment=environment)
     detect = await fleet.start("detect", environment=environment)

@@ -11,6 +11,9 @@ from support.servers.processes import Fleet, Space
 from support.waiting import until
 
 PRESETS = """\
+[default]
+gate = "off"
+
 [street]
 resize = { sizes = [640, 320] }
 watermark = { renditions = ["640"] }

@@ -19,6 +19,9 @@ PHOTO = SAMPLES / "cat-small.jpg"
 DOUBTED = SAMPLES / "drum-orientation-5.jpg"
 """A harmless photo on which the detector raises a false alarm, for a person to review."""
 PRESETS = """\
+[default]
+gate = "off"
+
 [gated]
 gate = "hold"
 

@@ -26,6 +26,9 @@ from support.waiting import until
 pytestmark = pytest.mark.long
 
 PRESETS = """
+[default]
+gate = "off"
+
 [cars]
 resize.sizes = [1280]
 resize.renditions = [

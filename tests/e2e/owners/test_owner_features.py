@@ -11,6 +11,7 @@ from support.waiting import until
 
 PRESETS = """\
 [default]
+gate = "off"
 resize.sizes = [640]
 
 [guarded]

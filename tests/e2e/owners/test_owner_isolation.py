@@ -24,6 +24,9 @@ from support.waiting import until
 PLANTED = "zebulon"  # in every text of the other owner
 ADA, OTHER = "ada", f"ada,{PLANTED}"
 PRESETS = f"""
+[default]
+gate = "off"
+
 [small]
 resize = {{ sizes = [320] }}
 watermark = {{ renditions = ["320"] }}

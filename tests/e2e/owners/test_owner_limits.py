@@ -47,6 +47,7 @@ RECORDS_PER_EDIT = 2  # the takedown records `edited` and `restricted`
 CAT = (SAMPLES / "cat-small.jpg").read_bytes()
 PRESETS = """
 [default]
+gate = "off"
 resize = { sizes = [160] }
 watermark = { renditions = ["160"] }
 detect = { rendition = "160" }

@@ -15,6 +15,7 @@ CAT = (SAMPLES / "cat-small.jpg").read_bytes()
 MORE_THAN_A_PAGE = 201  # so that the gallery selects by terms, and starts a job
 PRESETS = """
 [default]
+gate = "off"
 resize.sizes = [320]
 watermark = false
 detect = false

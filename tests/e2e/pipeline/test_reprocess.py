@@ -16,6 +16,9 @@ from support.waiting import until
 
 PHOTO = SAMPLES / "coffee-gps.jpg"
 PRESETS = """\
+[default]
+gate = "off"
+
 [marked]
 watermark = { text = "Again" }
 

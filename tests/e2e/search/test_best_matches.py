@@ -21,6 +21,9 @@ from support.waiting import until
 SEARCH = {"PHOTO_UNDERSTANDING": "search"}
 DRUM = SAMPLES / "drum-orientation-5.jpg"  # harmless, but the detector has doubts
 PRESETS = """\
+[default]
+gate = "off"
+
 [doubting]
 gate = "hold"
 detect = { review = 0.01, block = 1 }
