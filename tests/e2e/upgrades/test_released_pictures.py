@@ -96,11 +96,12 @@ async def test_clean_pictures_need_a_key_or_a_signature(
     assert await _get(visitor, signed_urls["own_text"]) == clean
     assert await _get(visitor, signed_urls["signed"]) == _hashes(stored.photos["signed"])["inside"]
 
-    sizes = list(stored.folder.glob(f"photos/renditions/*/{photo['id']}/size-*/*"))
-    assert sizes
-    for file in sizes:  # the release has made them from a watermarked copy
-        size = sha256(file.read_bytes()).hexdigest()
-        assert await _get(visitor, f"/photos/{photo['id']}/{file.stem}") == size
+    files = stored.folder.glob(f"photos/renditions/*/{photo['id']}/size-*/*")
+    sizes = {file.stem: sha256(file.read_bytes()).hexdigest() for file in files}
+    # The release has made the width from a watermarked copy, but the crop from a clean rendition.
+    assert await _get(visitor, f"/photos/{photo['id']}/w960") == sizes["w960"]
+    assert await visitor.status(f"/photos/{photo['id']}/w960-1x1") == 200
+    assert await _get(visitor, f"/photos/{photo['id']}/w960-1x1") != sizes["w960-1x1"]
 
 
 @SINCE_0_11

@@ -51,7 +51,7 @@ async def test_kept_summaries_are_signed_again_and_skip_unreadable_documents(
 ) -> None:
     stored = json_util.loads((stored_by(RELEASES[-1]) / "documents.json").read_text())["photos"]
     await database["photos"].insert_many(stored)
-    await database["photos"].update_many({}, {"$set": {"preset.serve": "signed"}})
+    await database["photos"].update_many({}, {"$set": {"preset.serve": "signed", "private": False}})
     unreadable = max(each["_id"] for each in stored)
     await database["photos"].update_one({"_id": unreadable}, {"$set": {"width": "wide"}})
     photos, limit = MongoPhotos(database), len(stored) - 1
