@@ -235,7 +235,7 @@ async def test_owner_publishes_only_what_the_owner_has_hidden(
         await page.locator(".tile").first.focus()
         await page.keyboard.press("Control+a")
         await page.keyboard.press("l")
-        await expect(page.get_by_role("dialog")).to_contain_text("2 links do not work for visitors")
+        await expect(page.get_by_role("dialog")).to_contain_text("2 links are signed")
         await page.keyboard.press("Escape")
         await _choose_for_selection(page, "Publish")
         await expect(page.locator("#toast")).to_contain_text("1 photo is public. 1 photo could not")
