@@ -599,10 +599,10 @@ class UnknownRenditionError(PermanentError, http_status=404):
 
 
 class MissingBlobError(PermanentError, http_status=404):
-    """The stored file is missing.
+    """The stored file is missing or damaged.
 
-    Remedy: Check the storage, then run `photo-pipeline recover`; add `--missing-files` if the
-    backup has photos.
+    Remedy: Check the storage, then run `photo-pipeline recover --missing-files`. Without a backup,
+    `recover` alone uses the archive, and makes renditions again.
     """
 
 

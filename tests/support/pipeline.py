@@ -1,5 +1,6 @@
 """Run a tiny pipeline with fake stages, files and broker."""
 
+import hashlib
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -78,6 +79,11 @@ STAGES: Mapping[str, Stage[Any]] = {
 }
 
 
+def recorded(original: bytes) -> dict[str, Any]:
+    """Return the fields of a photo with this *original*; workers refuse any other file."""
+    return {"bytes": len(original), "sha256": hashlib.sha256(original).hexdigest()}
+
+
 def make_photo(
     pipeline: Sequence[str] = tuple(STAGES), *, background: bool = False, **changes: Any
 ) -> Photo:
@@ -88,8 +94,7 @@ def make_photo(
         filename="photo.jpg",
         format="jpeg",
         content_type="image/jpeg",
-        bytes=5,
-        sha256="0" * 64,
+        **recorded(b"photo"),
         width=1,
         height=1,
         preset=Preset(name="default", stages={name: {} for name in pipeline}),
@@ -197,6 +202,12 @@ class World:
         self.blobs.data[photo.original] = b"photo"
         await self.photos.without_faults().insert(photo)
         self._send(photo)
+
+    def store_original(self, photo: Photo, original: bytes) -> None:
+        """Give a photo in MongoDB another *original*, as if it had been uploaded with it."""
+        with self.photos.editing(photo.id) as document:
+            self.blobs.data[document["original"]] = original
+            document.update(recorded(original))
 
     async def reprocess(
         self, photo_id: str, preset: Preset | None = None, from_stage: str | None = None

@@ -34,7 +34,7 @@ from photo_pipeline.workflows.takedowns import record_takedowns_of
 from support.api import api_over
 from support.fakes.site import FakeSite
 from support.owners import Caller
-from support.pipeline import World, make_photo, tiny_stage
+from support.pipeline import World, make_photo, recorded, tiny_stage
 
 
 def scored_file(**scores: float) -> bytes:
@@ -83,9 +83,12 @@ class ScoredSite(FakeSite):
         """Upload a photo with these *scores*, and leave it in its queue."""
         chosen = self.services.plans.presets.named(preset)
         moderation = None if chosen.gate is Gate.OFF else Moderation(gate=chosen.gate)
-        self.photo = make_photo(tuple(STAGES), preset=chosen, moderation=moderation)
+        data = scored_file(**scores)
+        self.photo = make_photo(
+            tuple(STAGES), preset=chosen, moderation=moderation, **recorded(data)
+        )
         await self.world.accept(self.photo)
-        self.world.blobs.data[self.photo.original] = scored_file(**scores)
+        self.world.blobs.data[self.photo.original] = data
 
     async def upload(self, preset: str = "default", **scores: float) -> Photo:
         await self.accept(preset, **scores)

@@ -1,6 +1,5 @@
 """The real stages `resize` and `watermark`, and a worker for on-demand sizes, without servers."""
 
-from hashlib import sha256
 from io import BytesIO
 from types import SimpleNamespace
 from typing import Any, cast
@@ -19,7 +18,7 @@ from photo_pipeline.stages import load
 from photo_pipeline.storage.blobs import size_key
 from photo_pipeline.worker.on_demand import Sizes
 from support.fakes.stores import FakeSizeUses
-from support.pipeline import World, make_photo
+from support.pipeline import World, make_photo, recorded
 
 STAGES = {name: load(name) for name in (RESIZE, "watermark")}
 
@@ -54,7 +53,7 @@ class Service:
             tuple(preset.stages),
             preset=preset,
             format=(image.format or "").lower(),
-            sha256=sha256(data).hexdigest(),
+            **recorded(data),
             width=image.width,
             height=image.height,
         )

@@ -12,6 +12,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.texts.fields import TAKEN_AT, Texts
 from photo_pipeline.errors import BlobUnavailableError, PhotoPipelineError
 from photo_pipeline.jobs.actions import DONE, SKIPPED
+from photo_pipeline.storage.originals import open_original
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.workflows.outbox import Outbox
 
@@ -31,7 +32,7 @@ class ReadMetadata:
             if photo is None or photo.status is PhotoStatus.DELETED:
                 return SKIPPED
             try:
-                with await self.outbox.blobs.open(photo.original) as original:
+                with await open_original(photo, self.outbox.blobs) as original:
                     embedded = await self.read(original)
             except BlobUnavailableError:
                 raise

@@ -92,6 +92,7 @@ async def make(
         tuple(STAGES),
         id="0190a1b2-0000-7000-8000-000000000001",
         format=format_,
+        bytes=len(data),
         sha256=hashlib.sha256(data).hexdigest(),
         width=width,
         height=height,

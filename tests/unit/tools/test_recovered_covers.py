@@ -21,10 +21,7 @@ async def change(site: FakeSite, method: str, path: str, **body: object) -> None
 
 
 async def crop_and_cover(site: FakeSite) -> None:
-    picture = save(Image.new("RGB", (64, 64)))
-    await site.world.blobs.write(site.photo.original, picture)
-    with site.world.photos.editing(site.photo.id) as document:
-        document["bytes"] = len(picture)
+    site.world.store_original(site.photo, save(Image.new("RGB", (64, 64))))
     await change(site, "PATCH", "/photos/{}", edit={"crop": [0, 0, 0.5, 1]})
     await change(site, "POST", "/photos/{}/cover", regions=[[0, 0, 0.5, 0.5]])
 

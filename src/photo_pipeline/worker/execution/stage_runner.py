@@ -20,6 +20,7 @@ from photo_pipeline.running.lifecycle import finish_all
 from photo_pipeline.storage.blobs import Blobs, rendition_key
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
+from photo_pipeline.storage.originals import open_original, require_original_size
 from photo_pipeline.worker.execution.phrase_vectors import PhraseVectors
 from photo_pipeline.worker.execution.recipe import edit_of_input, recipe_hash, source
 from photo_pipeline.worker.execution.signing import SignedPicture, sign_picture, usable
@@ -72,8 +73,8 @@ class StageRunner:
         """Yield the results of each of the stages *names*, without storing them.
 
         Results of an earlier run are reused if inputs, recipe and files are still the same. Raises
-        what ``Sandbox.run_all`` raises, CheckNotRepeatedError, and, if the attempt *may_retry*,
-        SearchSlowError.
+        what ``Sandbox.run_all`` raises, CheckNotRepeatedError, MissingBlobError for a missing or
+        damaged input, and, if the attempt *may_retry*, SearchSlowError.
 
         A stage reads the encoded renditions of earlier stages, not their raw pixels. Pixels would
         give slightly better pictures, but the bytes would then depend on which stages share a
@@ -122,9 +123,13 @@ class StageRunner:
         """Run the stages of *presets* in one request; *unstored* are earlier pictures, by key."""
         photo, plan = await self._plan(photo, presets, may_retry=may_retry)
         sources = {name: source(photo, name) for each in plan.values() for name in each.inputs}
+        if photo.run > 1 and ORIGINAL not in sources:  # a first run has just read it
+            await require_original_size(photo, self.blobs)
         with ExitStack() as files:
 
             async def load(key: str) -> Input:
+                if key == photo.original:
+                    return files.enter_context(await open_original(photo, self.blobs))
                 return unstored.get(key) or files.enter_context(await self.blobs.open(key))
 
             loaded = await finish_all(load(file.key) for file in sources.values())
@@ -179,7 +184,7 @@ class StageRunner:
 
     async def _with_metadata(self, photo: Photo) -> Photo:
         """Add the original's texts to the facts of ``resize``, without making renditions."""
-        with await self.blobs.open(photo.original) as original:
+        with await open_original(photo, self.blobs) as original:
             embedded = await self.executor.read_metadata(original)
         return with_slot(photo, RESIZE, facts={**photo.facts(RESIZE), EMBEDDED: embedded})
 

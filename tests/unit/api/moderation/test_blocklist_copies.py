@@ -1,6 +1,5 @@
 """The blocklist blocks copies of a picture, and sends doubtful matches to review."""
 
-import hashlib
 import json
 from collections.abc import Mapping
 from functools import cache
@@ -32,7 +31,7 @@ from photo_pipeline.worker.execution.stage_runner import with_slot
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
 from support.api import Client
 from support.copies import CHANGES, QUARTER_TURNS, as_jpeg, hashed, notice, sample
-from support.pipeline import Tiny, World, make_photo, tiny_stage
+from support.pipeline import Tiny, World, make_photo, recorded, tiny_stage
 
 OK = {"unsafe": {"score": 0.1, "band": "ok"}, "detectors": {"unsafe": {"status": "run"}}}
 BLOCKED = (Verdict.BLOCKED, "known picture: spam", "spam")
@@ -49,7 +48,7 @@ def _facts(data: bytes, edit: PhotoEdit | None = None) -> dict[str, Any]:
 
 
 def _detect(inputs: Mapping[str, bytes], _: Tiny) -> Output:
-    return Output(facts=json.loads(inputs[ORIGINAL]))
+    return Output(facts=json.loads(inputs[ORIGINAL].splitlines()[0]))
 
 
 STAGES: Mapping[str, Stage[Any]] = {
@@ -67,9 +66,9 @@ async def _upload(world: World, picture: Image.Image, gate: Gate = Gate.OFF, **f
     """Process a photo whose detection has the real hashes of *picture*, and the other *facts*."""
     photo = make_photo(tuple(STAGES), moderation=awaiting(gate))
     preset = Preset(name="gated", gate=gate, stages={name: {} for name in STAGES})
-    sha256 = hashlib.sha256(photo.id.encode()).hexdigest()
-    await world.accept(photo.model_copy(update={"preset": preset, "sha256": sha256}))
-    world.blobs.data[photo.original] = json.dumps(_facts(as_jpeg(picture)) | facts).encode()
+    data = json.dumps(_facts(as_jpeg(picture)) | facts).encode() + b"\n" + photo.id.encode()
+    await world.accept(photo.model_copy(update={"preset": preset, **recorded(data)}))
+    world.blobs.data[photo.original] = data
     await world.run()
     return await world.photos.get(photo.id)
 

@@ -1,6 +1,5 @@
 """A picture that a moderator has added to the blocklist is held when it is uploaded again."""
 
-import hashlib
 from collections.abc import Mapping
 from typing import Any
 
@@ -12,16 +11,17 @@ from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
 from photo_pipeline.errors import StoreUnavailableError
 from support.api import Client
-from support.pipeline import WAYS, Tiny, World, make_photo, tiny_stage
+from support.pipeline import WAYS, Tiny, World, make_photo, recorded, tiny_stage
 
 SPAM = 0x9C3A5F1E07D2B648
 BLANK = 0xFFFFFFFFFFFFFFFE
 OK = {"unsafe": {"score": 0.1, "band": "ok"}, "detectors": {"unsafe": {"status": "run"}}}
+LOOKS: dict[bytes, int] = {}
 
 
 def _detect(inputs: Mapping[str, bytes], _: Tiny) -> Output:
-    """Find the hash that the photo has as its text."""
-    return Output(facts={**OK, "dct_hash": {"value": inputs[ORIGINAL].decode()}})
+    """Find the hash that the test has given to the file."""
+    return Output(facts={**OK, "dct_hash": {"value": f"{LOOKS[inputs[ORIGINAL]]:016x}"}})
 
 
 STAGES: Mapping[str, Stage[Any]] = {
@@ -38,15 +38,22 @@ def world(request: pytest.FixtureRequest) -> World:
 
 
 async def _process(
-    world: World, look: int, gate: Gate = Gate.HOLD, *, run: bool = True, **more: Any
+    world: World,
+    look: int,
+    gate: Gate = Gate.HOLD,
+    *,
+    run: bool = True,
+    file: bytes = b"",
+    **more: Any,
 ) -> Photo:
-    """Process a photo that looks like the hash *look*, and has a SHA-256 of its own."""
+    """Process a photo that looks like the hash *look*, and has a *file* of its own by default."""
     photo = make_photo(tuple(STAGES), moderation=Moderation(gate=gate) if gate != "off" else None)
     preset = Preset(name="gated", gate=gate, stages={name: {} for name in STAGES})
-    sha256 = hashlib.sha256(photo.id.encode()).hexdigest()
-    photo = photo.model_copy(update={"preset": preset, "sha256": sha256, **more})
+    file = file or photo.id.encode()
+    LOOKS[file] = look
+    photo = photo.model_copy(update={"preset": preset, **recorded(file), **more})
     await world.accept(photo)
-    world.blobs.data[photo.original] = f"{look:016x}".encode()
+    world.blobs.data[photo.original] = file
     if run:
         await world.run()
     return await world.photos.get(photo.id)
@@ -88,7 +95,7 @@ async def test_picture_is_blocked_until_the_rejection_is_withdrawn(
         assert again.held
         other = await _process(world, far, gate)
         assert not other.held
-        same_file = await _process(world, BLANK, gate, sha256=first.sha256)
+        same_file = await _process(world, BLANK, gate, file=first.id.encode())
         assert _verdict(same_file.moderation) == HELD
     assert await _decide(client, first, "reject", reason="again")  # leaves the blocklist alone
     assert len(world.blocklist.pictures) == 1

@@ -28,7 +28,7 @@ async def test_job_keeps_the_photos_of_an_owner_who_was_banned_meanwhile(site, i
 
 
 async def cover(site):
-    await site.world.blobs.write(site.photo.original, save(Image.new("RGB", (16, 16))))
+    site.world.store_original(site.photo, save(Image.new("RGB", (16, 16))))
     await site.json("POST", "/photos/{}/cover", json={"regions": [[0, 0, 0.5, 0.5]]})
     await site.world.run()
 

@@ -1,6 +1,5 @@
 """A verdict is about one version of a picture, with the text and logo in its watermark."""
 
-import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
@@ -22,7 +21,7 @@ from support.api import Client, api_over
 from support.codes import code
 from support.paths import SAMPLES
 from support.pictures import gaussian_noise, save
-from support.pipeline import FUSED, World, make_photo
+from support.pipeline import FUSED, World, make_photo, recorded
 from support.waiting import DEADLINE_S
 
 pytestmark = pytest.mark.slow
@@ -73,7 +72,7 @@ class Site:
             preset=chosen,
             moderation=awaiting(chosen.gate),
             owner="ada",
-            sha256=hashlib.sha256(data).hexdigest(),
+            **recorded(data),
             width=width,
             height=height,
         )

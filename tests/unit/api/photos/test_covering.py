@@ -16,7 +16,7 @@ REGION = [0.5, 0.25, 0.25, 0.125]
 @pytest.fixture(autouse=True)
 async def real_original(site):
     """Store a picture as the original, because the workers apply the edit to it."""
-    await site.world.blobs.write(site.photo.original, save(Image.new("RGB", (16, 16))))
+    site.world.store_original(site.photo, save(Image.new("RGB", (16, 16))))
 
 
 async def _change(site: FakeSite, method, path, body=None):

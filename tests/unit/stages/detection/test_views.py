@@ -37,7 +37,7 @@ from support.fakes.stores import FakeBlocklist
 from support.hdr_photos import hidden_in_gain_map, phone_photo, stored_gain_map, with_gain_map
 from support.paths import ROOT
 from support.pictures import raw_png, save
-from support.pipeline import make_photo
+from support.pipeline import make_photo, recorded
 
 STAGES = {name: load(name) for name in (RESIZE, DETECT)}
 SIZE = (640, 640)
@@ -62,6 +62,7 @@ class Run:
             format=sniff(data[:HEAD_BYTES]),
             width=width,
             height=height,
+            **recorded(data),
         )
         self.blobs = FakeBlobs()
         self.blobs.data[self.photo.original] = data
