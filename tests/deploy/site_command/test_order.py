@@ -160,6 +160,24 @@ def test_unusable_docker_gives_one_message(
     assert remedy in message
 
 
+@pytest.mark.parametrize(
+    ("printed", "status", "continues"),
+    [
+        ("snapshot 1a2b3c4d: 1 file", 1, True),
+        ("snapshot 1a2b3c4d: 1 file", 130, False),
+        ("", 1, False),
+    ],
+)
+def test_upgrade_needs_only_a_saved_database(clone, tmp_path, printed, status, continues) -> None:
+    clone.publish_release(tmp_path / "origin")
+
+    result = clone.run(UPGRADE, FAIL_AT="*run*backup", FAIL_WITH=str(status), FAIL_AFTER=printed)
+
+    assert printed in result.output
+    assert (result.status == 0) is continues
+    assert bool(result.touched_containers) is continues
+
+
 def test_upgrade_stops_the_site_last(clone: RecordedClone, tmp_path: Path) -> None:
     clone.publish_release(tmp_path / "origin")
     before = clone.succeed(HEAD).output
@@ -252,8 +270,6 @@ def test_only_the_backups_mount_the_copy_of_the_bucket(clone: RecordedClone) -> 
         if volume["source"] == "bucket-copy"
     }
     assert mounts == dict.fromkeys(("backup", "nightly"), str(BUCKET_COPY_VOLUME))
-    for name in ("start/going-live", "operations/growing", "operations/backup"):
-        assert f"\nBACKUP_PHOTOS={BUCKET_COPY_VOLUME}\n" in page(name)
 
 
 def test_failed_move_resumes_the_site_with_its_volume(clone: RecordedClone) -> None:

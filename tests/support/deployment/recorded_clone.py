@@ -37,7 +37,11 @@ if [ "$(wc -l <"$state/calls")" = "${INTERRUPT_AT:-}" ]; then
   kill -s "$SIGNAL" 0
   exit 130
 fi
-case $call in ${FAIL_AT:-nothing}) echo "the planted failure" >&2; exit "${FAIL_WITH:-1}" ;; esac
+case $call in ${FAIL_AT:-nothing})
+  printf %s "${FAIL_AFTER:-}"
+  echo "the planted failure" >&2
+  exit "${FAIL_WITH:-1}" ;;
+esac
 case $call in
   "docker compose version --short") echo "${COMPOSE_VERSION:-2.26.1}" ;;
   "docker compose "*" deploy/base/image.yml config --images")
