@@ -38,7 +38,7 @@ services:
       RESTIC_CACHE_DIR: /var/tmp/restic
     volumes:
       - *site-folder
-      - bucket-copy:/var/lib/photo-pipeline/bucket-copy # for BACKUP_PHOTOS
+      - bucket-copy:/var/lib/photo-pipeline/bucket-copy # restic reads a bucket's photos from here
     networks: [inside, outside]
     healthcheck: {disable: true}
     mem_limit: 2g

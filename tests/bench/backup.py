@@ -15,6 +15,7 @@ import sys
 import tempfile
 import time
 from contextlib import suppress
+from hashlib import sha256
 from pathlib import Path
 from typing import Any, Final
 
@@ -82,7 +83,9 @@ async def add_copies(database: Database, storage: Path, photo_id: str, count: in
             copy = Path(with_id(str(file), photo_id, copy_id))
             copy.parent.mkdir(parents=True, exist_ok=True)
             copy.write_bytes(os.urandom(file.stat().st_size))
-        await database["photos"].insert_one(with_id(document, photo_id, copy_id))
+        renamed = with_id(document, photo_id, copy_id)
+        renamed["sha256"] = sha256((storage / renamed["original"]).read_bytes()).hexdigest()
+        await database["photos"].insert_one(renamed)
 
 
 async def timed(title: str, arguments: str, environment: dict[str, str], log: Path) -> None:

@@ -1,4 +1,4 @@
-"""Measure requests, time and memory of backups with BACKUP_PHOTOS, on the embedded S3 server.
+"""Measure requests, time and memory of the backups of a bucket, on the embedded S3 server.
 
 The library is that of ``backup.py``. The second backup finds the bucket unchanged. A relay in this
 process counts the requests. CPU time and "own" memory are those of the command without its
@@ -15,6 +15,7 @@ import time
 from collections import Counter
 from contextlib import suppress
 from functools import partial
+from hashlib import sha256
 from pathlib import Path
 from typing import Final
 from urllib.parse import urlsplit
@@ -67,8 +68,11 @@ async def add_copies(environment: dict[str, str], photo_id: str, count: int) -> 
         document = await database["photos"].find_one({"_id": photo_id})
         for _ in range(count):
             renamed = partial(with_id, old=photo_id, new=new_photo_id())
-            await bucket.write_all({renamed(key): os.urandom(size) for key, size in sizes.items()})
-            await database["photos"].insert_one(renamed(document))
+            files = {renamed(key): os.urandom(size) for key, size in sizes.items()}
+            await bucket.write_all(files)
+            copy = renamed(document)
+            copy["sha256"] = sha256(files[copy["original"]]).hexdigest()
+            await database["photos"].insert_one(copy)
 
 
 async def back_up(environment: dict[str, str], log: Path) -> str:

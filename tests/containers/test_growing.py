@@ -8,7 +8,6 @@ the first machine's image instead of building its own.
 
 import asyncio
 import os
-import re
 import shutil
 import time
 from collections import Counter
@@ -26,6 +25,7 @@ from PIL import Image
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.tools.embedded.ports import free_ports
 from photo_pipeline.tools.embedded.seaweedfs import CREDENTIALS
+from photo_pipeline.tools.site_folder import BUCKET_COPY_VOLUME
 from released.releases import RELEASES
 from released.store_site import animation
 from support.deployment.machines import (
@@ -51,8 +51,6 @@ from support.waiting import until
 GROWING = blocks("sh", page("operations/growing"))
 LOOK, MORE_WORKERS, EACH_STAGE, MOVE, DELETE_OLD, ADD_MACHINE, _ = GROWING
 UPGRADE, *_ = blocks("sh", section(page("operations/upgrade"), "Upgrade with a pause"))
-(COPY_BUCKET,) = re.findall(r"^BACKUP_PHOTOS=/.*", page("operations/growing"), re.MULTILINE)
-(DELETE_COPY,) = (each for each in blocks("sh", page("operations/backup")) if "-delete" in each)
 OWN_CHECK = page("guides/own-check")
 IMAGE = "$(docker compose --file deploy/base/image.yml config --images)"
 PATIENCE_S = 600
@@ -202,16 +200,15 @@ async def add_own_check(machine: Machine) -> None:
 
 async def bucket_copy(machine: Machine) -> str:
     """Return the paths of the files in the backup's copy of the bucket."""
-    folder = COPY_BUCKET.partition("=")[2]
-    find = f"docker compose run --rm -T --no-deps --entrypoint find backup {folder} -type f"
-    return await machine.shell(find)
+    find = "docker compose run --rm -T --no-deps --entrypoint find backup"
+    return await machine.shell(f"{find} {BUCKET_COPY_VOLUME} -type f")
 
 
 async def delete_bucket_copy(site: Site) -> None:
     machine = site.first
-    await machine.shell("sed -i /^BACKUP_PHOTOS=/d site/backup.env")
+    await machine.shell("echo BACKUP_PHOTOS=elsewhere >>site/backup.env")
     await machine.shell("./photo-pipeline up")
-    await machine.shell(DELETE_COPY)
+    await machine.shell("./photo-pipeline backup")
     assert await bucket_copy(machine) == ""
     await site.assert_intact()
     assert await site.is_served(site.accepted[0])
@@ -251,7 +248,6 @@ async def grow(site: Site, second: Machine, host: Host) -> None:
     async with site.step("more workers"):
         await first.shell(MORE_WORKERS)
     async with site.step("bucket"):
-        await first.shell(f"echo {COPY_BUCKET} >>site/backup.env")
         await first.shell(MOVE, *CREDENTIALS.values())
         await first.shell(DELETE_OLD)
     assert site.accepted[0] in await bucket_copy(first)

@@ -4,8 +4,8 @@ import base64
 import hashlib
 from collections import Counter
 from collections.abc import Callable
-from dataclasses import dataclass, field
-from datetime import UTC, datetime
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime, timedelta
 from email.utils import format_datetime
 from xml.sax.saxutils import escape
 
@@ -27,7 +27,10 @@ class _Object:
 
 
 class MockBucket:
-    """``requests`` counts by method, with LIST for listings and REFUSED for status 501."""
+    """``requests`` counts by method, with LIST for listings and REFUSED for status 501.
+
+    ``refused`` has the error code for reading each key; the key "" stands for listings.
+    """
 
     def __init__(self) -> None:
         self._objects: dict[str, _Object] = {}
@@ -35,6 +38,7 @@ class MockBucket:
         self.before_write: Callable[[], object] = lambda: None
         self.before_read: Callable[[str], object] = lambda _key: None
         self.fetched: list[str] = []
+        self.refused: dict[str, str] = {}
         self.app = web.Application()
         self.app.router.add_route("*", f"/{BUCKET}{{key:.*}}", self._respond)
 
@@ -43,7 +47,12 @@ class MockBucket:
         return {key: each.data for key, each in self._objects.items()}
 
     def put(self, key: str, data: bytes) -> None:
-        self._objects[key] = _Object(data)
+        """Write an object, at least a second after the one that it overwrites."""
+        written = _Object(data)
+        if earlier := self._objects.get(key):
+            written_at = max(written.written_at, earlier.written_at + timedelta(seconds=1))
+            written = replace(written, written_at=written_at)
+        self._objects[key] = written
 
     def remove(self, *keys: str) -> None:
         for key in keys:
@@ -56,15 +65,20 @@ class MockBucket:
             return _error(501, "NotImplemented")
         self.requests[request.method if key else "LIST"] += 1
         if not key:
-            return self._list(request)
+            return _error(403, self.refused[key]) if key in self.refused else self._list(request)
         if request.method == "PUT":
             return await self._write(key, request)
         if request.method == "DELETE":
             self._objects.pop(key, None)
             return web.Response(status=204)
+        return self._read(key, request)
+
+    def _read(self, key: str, request: web.Request) -> web.Response:
         if request.method == "GET":
             self.before_read(key)
             self.fetched.append(key)
+            if key in self.refused:
+                return _error(403, self.refused[key])
         if found := self._objects.get(key):
             modified = format_datetime(found.written_at, usegmt=True)
             headers = {**found.headers, "ETag": found.etag, "Last-Modified": modified}

@@ -3,23 +3,26 @@
 import asyncio
 import json
 import os
+import shutil
 import signal
 import tempfile
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import IO
 
 import psutil
 
+from photo_pipeline.settings.settings_file import parse_settings_file
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import PRESETS, SIGNING_SECRET
 from support.models import USUAL_NSFW_MODEL
 from support.owners import KEYS
 from support.programs import mongodump
+from support.restic_keys import weaken_key
 from support.servers.commands import NO_UNDERSTANDING, Ended, run_command
 from support.servers.processes import Space, new_space
 from support.servers.s3 import S3Server
@@ -28,7 +31,9 @@ from support.waiting import until
 
 RESTORE = ("recover", "--from-backup", "latest")
 DATA_BACKUP = ("restic", "backup", "--host=photo-pipeline")  # not that of the site's files
+RESTIC = "set -a; . site/backup.env; restic"
 POLL_S = 0.005  # a program may run for only some tens of milliseconds
+_STARTED_AT = datetime.now(UTC)
 
 
 def file_versions(folder: Path) -> dict[Path, int]:
@@ -120,8 +125,13 @@ class Server:
         variables = {**self.space.environment, **NO_UNDERSTANDING, **USUAL_NSFW_MODEL, "PATH": path}
         return variables if self.is_patient else variables | {RESTORE_WATCH: "0"}
 
+    def _environment_for(self, arguments: tuple[str, ...]) -> dict[str, str]:
+        """Keep a bucket's copy out of the user's cache folder, whose models other commands need."""
+        own_cache = {"XDG_CACHE_HOME": str(self.folder / "user-cache")}
+        return self.environment | (own_cache if arguments[0] == "backup" else {})
+
     async def run(self, *arguments: str, status: int = 0, **variables: str) -> Ended:
-        environment = self.environment | variables
+        environment = self._environment_for(arguments) | variables
         ended = await run_command(*arguments, environment=environment)
         assert ended.status == status, f"status {ended.status}: {ended.output}{ended.errors}"
         return ended
@@ -138,6 +148,27 @@ class Server:
         assert shell.returncode == 0, output
         return output.decode()
 
+    async def create_cheap_repository(self) -> None:
+        """Create the repository with a key that saves each call of restic half a second."""
+        await self.shell(f"{RESTIC} init")
+        variables = parse_settings_file((self.folder / "site/backup.env").read_text())
+        master_key = await self.shell(f"{RESTIC} cat masterkey --quiet")
+        weaken_key(Path(variables["RESTIC_REPOSITORY"]), variables["RESTIC_PASSWORD"], master_key)
+
+    def with_restic(self, script: str) -> dict[str, str]:
+        """Return the variables with which *script* replaces the program, which is ``$restic``."""
+        program = self.folder / "programs/restic"
+        program.parent.mkdir(exist_ok=True)
+        program.write_text(f"#!/bin/sh\nrestic={shutil.which('restic')}\n{script}\n")
+        program.chmod(0o755)
+        return {"PATH": f"{program.parent}:{self.environment['PATH']}"}
+
+    def days_ago(self, days: int) -> dict[str, str]:
+        """Return the variables with which restic dates its snapshots back."""
+        at = _STARTED_AT - timedelta(days=days)
+        dated = f'[ "$1" != backup ] || set -- "$@" --time "{at:%F %T}"'
+        return self.with_restic(f'{dated}\nTZ=UTC exec "$restic" "$@"')
+
     async def backup_finding(self) -> dict[str, str]:
         """Return what ``check`` says of the backup."""
         public = {"PHOTO_PUBLIC_URL": "https://photos.example"}
@@ -148,7 +179,7 @@ class Server:
     async def running(self, *arguments: str) -> AsyncIterator[Running]:
         with tempfile.TemporaryFile() as output:
             file = output.fileno()
-            process = await fork_command(arguments, self.environment, file, file)
+            process = await fork_command(arguments, self._environment_for(arguments), file, file)
             try:
                 yield Running(process, output)
             finally:

@@ -7,7 +7,7 @@
 # The network policy backup-to-internet allows HTTPS to public IP addresses. Add a policy for a repository or a heartbeat
 # monitor in your own network, or on another port.
 #
-# The claim "backup" must hold a dump of the database, and with BACKUP_PHOTOS also the whole bucket. To enlarge it:
+# The claim "backup" must hold a dump of the database, and with the component s3 also the whole bucket. To enlarge it:
 #
 #   patches:
 #     - target: {kind: PersistentVolumeClaim, name: backup}

@@ -59,12 +59,13 @@ def backup(*, keep: str = "14d", daily: str | None = None, take_over: Flag = Fal
     RESTIC_REPOSITORY, RESTIC_PASSWORD and restic's other variables come from the environment, or
     else from backup.env beside the file that PHOTO_SETTINGS_FILE names. The first backup creates
     the repository. The exit status is 0 only if the snapshot is complete, the repository has
-    passed its check, and the old snapshots are removed.
+    passed its check, no original is lost, and the old snapshots are removed.
 
     Parameters
     ----------
     keep
-        Remove the snapshots that are this much older than the new one; at least 1h.
+        Remove the snapshots that are this much older than the new one; at least 1h. A snapshot
+        with the last copy of a lost original stays.
     daily
         Keep running until SIGINT or SIGTERM, and back up every day at this time in UTC, such as
         03:17. There is no backup at the start, and a failed backup does not end the command.
@@ -79,9 +80,12 @@ def backup(*, keep: str = "14d", daily: str | None = None, take_over: Flag = Fal
     if the environment or the settings file sets it. Let a monitor alert you when these requests
     stop. A failed request causes a warning, but does not change the exit status.
 
-    The backup has photos in S3 only if `BACKUP_PHOTOS` names a folder for a copy of the bucket. It
-    then exits with status 1 if the bucket has lost an original. It never has the archive. To
-    restore it, run `recover --from-backup`. See docs/operations/backup.md.
+    If an original is missing, damaged or unreadable, the command saves the rest, names the photo,
+    and exits with status 1. To repair it, run `recover --missing-files`.
+
+    Photos in S3 are copied to a local folder first; `BACKUP_PHOTOS` names another one, or is
+    `elsewhere`. The backup never has the archive. To restore it, run `recover --from-backup`. See
+    docs/operations/backup.md.
     """
     from photo_pipeline.errors import SettingsError, reading_setting
     from photo_pipeline.tools.backup.daily import back_up_daily, parse_time_of_day
@@ -133,7 +137,7 @@ def recover(
     database_only
         With --from-backup, restore no photo's file, because the photo storage is intact.
     missing_files
-        Only copy the files that the photo storage has lost from the snapshots. The database is not
+        Only copy missing files and damaged originals back from the snapshots. The database is not
         replaced, and the roles may keep running.
     take_over
         Bring the site back to this server, after another one has restored its backup. Without
@@ -147,7 +151,7 @@ def recover(
     dry_run
         Show what would happen, including the jobs and periods of deletions, and change nothing.
         With --from-backup, only list the snapshots. With --take-over, only name the losses. With
-        --missing-files, only list the missing originals.
+        --missing-files, only list the lost originals.
     skip_job
         Leave out the deletions of the job with this id for good. Photos that somebody else has
         deleted too stay deleted. Repeat the option for several jobs.

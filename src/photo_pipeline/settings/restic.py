@@ -17,7 +17,7 @@ BACKUP_FILE: Final = "backup.env"
 """The file beside the settings file. It is separate, so that no role needs its secrets."""
 REPOSITORY: Final = "RESTIC_REPOSITORY"
 BACKUP_PHOTOS: Final = "BACKUP_PHOTOS"
-"""Names a folder for a copy of the bucket, or has the value ELSEWHERE."""
+"""Names another folder than the default for the bucket's copy, or has the value ELSEWHERE."""
 ELSEWHERE: Final = "elsewhere"
 
 _REPOSITORIES: Final = (REPOSITORY, "RESTIC_REPOSITORY_FILE")

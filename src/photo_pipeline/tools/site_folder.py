@@ -10,11 +10,6 @@ group when an editor replaces it."""
 
 PHOTOS_VOLUME: Final = Path("/var/lib/photo-pipeline/photos")
 BUCKET_COPY_VOLUME: Final = Path("/var/lib/photo-pipeline/bucket-copy")
-"""The folder for BACKUP_PHOTOS in the image. Only the services backup and nightly mount it."""
+"""The image's folder for the bucket's copy. Only the services backup and nightly mount it."""
 MOVED: Final = "moved"
 """The volume's folder for its old files after a move. Even if empty, it stops a second move."""
-
-
-def copy_folder_example() -> Path:
-    """Return a value for BACKUP_PHOTOS that suits this installation."""
-    return BUCKET_COPY_VOLUME if BUCKET_COPY_VOLUME.is_dir() else Path("/srv/bucket-copy")

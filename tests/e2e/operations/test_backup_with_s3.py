@@ -93,8 +93,9 @@ async def test_lost_server_costs_no_upload_and_no_takedown(
     async with Fleet(old.space) as fleet, http_session() as http:
         photos = Library(Caller(http, (await fleet.start_api(ROLES)).url, key), {})
         await photos.upload("kept", "hidden", "rejected", "erased", owner="ada")
-        assert "the photos are in S3, and not in this snapshot" in (await old.run("backup")).output
-        assert "BACKUP_PHOTOS=elsewhere" in str(await old.backup_finding())
+        backup = await old.run("backup", BACKUP_PHOTOS="elsewhere")
+        assert "the photos are in S3, and not in this snapshot" in backup.output
+        assert (await old.backup_finding())["verdict"] == "ok"
         await photos.upload("late", owner="bob")
         await photos.upload("draft", private="true")
         await upload_under_user_name(photos, "named")
@@ -244,7 +245,7 @@ async def test_snapshot_from_before_the_move_refills_the_bucket_except_for_erasu
             for path in ("/photos/{erased}?erase=true", "/photos/{trashed}", "/owners/eve"):
                 await photos.remove(path)
             expected = await photos.seen_by_visitors()
-            await moved.run("backup")
+            await moved.run("backup", BACKUP_PHOTOS="elsewhere")
         lost = {key for key in keys_in(s3, prefix) if photos.ids["lost"] in key}
         await obstore.delete_async(s3.store(prefix), list(lost))
 

@@ -1,13 +1,11 @@
-"""With BACKUP_PHOTOS, a site survives the loss of its bucket, or of a part of it."""
+"""A site survives the loss of its bucket, or of a part of it."""
 
 import asyncio
-import os
 import re
 import shutil
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
-from datetime import timedelta
 from itertools import count
 from pathlib import Path
 from typing import Never
@@ -16,21 +14,18 @@ from uuid import uuid4
 import obstore
 import pytest
 
-from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.running.lifecycle import run_in_background
 from photo_pipeline.storage.blobs import photo_prefixes
 from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import NO_MIN_AGE, ROLES, Library
 from support.owners import OPERATOR, Caller, http_session
-from support.programs import mongodump
 from support.servers.processes import Fleet
 from support.servers.s3 import S3Server
-from support.snapshots import DATA_BACKUP, POLL_S, RESTORE, Server
+from support.snapshots import DATA_BACKUP, POLL_S, RESTIC, RESTORE, Server
 from support.waiting import until
 from support.webhook_receiver import receiving
 
 MISSING_FILES = ("recover", "--missing-files")
-RESTIC = "set -a; . site/backup.env; restic"
 
 
 @dataclass(frozen=True)
@@ -48,18 +43,6 @@ class Provider:
             file.write(f"BACKUP_PHOTOS={server.folder}/copy\n")
         prefix = bucket_of.space.objects.prefix if bucket_of else uuid4().hex
         return server.with_photos_in(self.s3, prefix)
-
-    def on_day(self, day: int) -> dict[str, str]:
-        """Return the variables with which restic dates a snapshot back; day 20 is today."""
-        program = self.folder / "programs/restic"
-        program.parent.mkdir(exist_ok=True)
-        at = utc_now() + timedelta(days=day - 20)
-        program.write_text(
-            f'#!/bin/sh\n[ "$1" != backup ] || set -- "$@" --time "{at:%F %T}"\n'
-            f'TZ=UTC exec {shutil.which("restic")} "$@"\n'
-        )
-        program.chmod(0o755)
-        return {"PATH": f"{program.parent}:{mongodump().parent}:{os.environ['PATH']}"}
 
 
 @pytest.fixture
@@ -166,7 +149,7 @@ async def test_half_emptied_bucket_is_refilled_without_a_restore(live, photos) -
     async with receiving() as monitor:
         failed = await live.run("backup", status=1, BACKUP_HEARTBEAT_URL=monitor.url)
         assert not monitor.calls
-        assert f"{photos.ids['untouched']}: the bucket has lost originals/" in failed.errors
+        assert re.search(rf"{photos.ids['untouched']}: originals/\S+ is missing", failed.errors)
         assert " ".join(MISSING_FILES) in failed.errors
         assert " ".join(MISSING_FILES) in str(await live.backup_finding())
 
@@ -192,17 +175,17 @@ async def test_half_emptied_bucket_is_refilled_without_a_restore(live, photos) -
 
 
 @pytest.mark.long
-async def test_erased_photo_leaves_the_copy_and_then_the_repository(provider, live, photos):
+async def test_erased_photo_leaves_the_copy_and_then_the_repository(live, photos):
     await photos.upload("kept", "erased")
-    await live.run("backup", **provider.on_day(0))
+    await live.run("backup", **live.days_ago(20))
     await photos.remove("/photos/{erased}?erase=true")
     find = f"{RESTIC} find --quiet erased.jpg"
 
-    await live.run("backup", **provider.on_day(1))
+    await live.run("backup", **live.days_ago(19))
     assert [path.name for path in live.folder.glob("copy/*/originals/*/*/*")] == ["kept.jpg"]
     assert await live.shell(find)
 
-    unchanged = await live.run("backup", **provider.on_day(15))
+    unchanged = await live.run("backup", **live.days_ago(5))
     assert not await live.shell(find)
     assert any(f"fetched {markers}," in unchanged.errors for markers in ("0 files", "1 file"))
 
@@ -225,7 +208,7 @@ async def test_lost_server_downloads_only_what_the_bucket_lacks(provider, live) 
 async def test_backup_is_whole_after_kills_and_a_full_disk(provider, live, photos) -> None:
     copy = live.folder / "copy"
     await photos.upload("first", "second", "third")
-    for number, pattern in enumerate(("database.archive", "originals/*/*/*", "renditions/*/*")):
+    for number, pattern in enumerate(("originals/*/*/*", "renditions/*/*", "database.archive")):
         async with live.running("backup") as backup:
             await until(lambda: any(copy.glob(f"*/{pattern}")), interval_s=POLL_S)  # noqa: B023
             await backup.kill()
@@ -249,14 +232,14 @@ async def test_backup_is_whole_after_kills_and_a_full_disk(provider, live, photo
 @pytest.mark.long
 async def test_forgotten_rehearsal_leaves_the_live_site_its_backups(provider, live, photos):
     await photos.upload("early")
-    await live.run("backup", **provider.on_day(0))
+    await live.run("backup", **live.days_ago(20))
     second, third = provider.new_server("second"), provider.new_server("third")
     await second.run(*RESTORE)
     for day in (1, 8, 15):
         await photos.upload(f"day {day}")
-        await second.run("backup", **provider.on_day(day))
-        failed = await live.run("backup", status=1, **provider.on_day(day))
-    await second.run("backup", **provider.on_day(16))
+        await second.run("backup", **second.days_ago(20 - day))
+        failed = await live.run("backup", status=1, **live.days_ago(20 - day))
+    await second.run("backup", **second.days_ago(4))
     snapshot_id = re.search(r"snapshot (\w+) has this server's data", failed.errors)[1]
 
     assert snapshot_id in str(await second.backup_finding())

@@ -83,14 +83,14 @@ async def test_snapshot_without_photos_needs_readable_documents(
     async with Fleet(live.space) as fleet, http_session() as http:
         photos = Library(Caller(http, (await fleet.start_api(ROLES)).url, OPERATOR), {})
         await photos.upload("kept", "broken")
-    await live.run("backup")
+    await live.run("backup", BACKUP_PHOTOS="elsewhere")
 
     printed = await rehearse(empty_server(servers, tmp_path))
     assert "status documents restored: 2 done\nnot checked: the photos, which are in a" in printed
 
     async with open_database(live.environment["PHOTO_MONGO_URL"]) as database:
         await database["photos"].update_one({"_id": photos.ids["broken"]}, {"$set": {"bytes": "?"}})
-    await live.run("backup")
+    await live.run("backup", BACKUP_PHOTOS="elsewhere")
 
     printed = await rehearse(empty_server(servers, tmp_path), 1)
     assert "1 done\nstatus documents that do not load: 1\n" in printed

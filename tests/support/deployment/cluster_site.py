@@ -144,7 +144,6 @@ class ClusterSite:
         self.append("backup.env", *key)
         if self.in_bucket:
             self.append("settings.env", *(line.replace("AWS_", "PHOTO_S3_", 1) for line in key))
-            self.append("backup.env", "BACKUP_PHOTOS=/var/lib/photo-pipeline/bucket-copy")
 
     def prepare_namespace(self) -> None:
         commands = self.cluster.commands("Install", PREPARE).splitlines()

@@ -2,174 +2,33 @@
 
 import shutil
 import stat
-from collections.abc import AsyncIterator, Iterable
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from datetime import timedelta
-from pathlib import Path
-from random import Random
 from types import SimpleNamespace
-from unittest.mock import AsyncMock, Mock
+from unittest.mock import AsyncMock
 
 import pytest
-from pytest_aiohttp import AiohttpServer
 
-from photo_pipeline.domain.photo import Photo, Trash, utc_now
-from photo_pipeline.errors import BackupError, RecoveryNeededError, SettingsError
-from photo_pipeline.roles.storages import storage_identity
-from photo_pipeline.settings import Settings, read_settings
-from photo_pipeline.storage.backends import open_blobs
-from photo_pipeline.storage.blobs import SHARDS, Blobs, photo_prefixes, shard_of
+from photo_pipeline.domain.photo import Trash, utc_now
+from photo_pipeline.errors import BackupError, RecoveryNeededError, SettingsError, StorageDownError
+from photo_pipeline.settings import read_settings
+from photo_pipeline.storage.blobs import photo_prefixes, shard_of
 from photo_pipeline.storage.identity.generation import FIRST, Generation, Generations
-from photo_pipeline.storage.identity.purpose import PHOTOS
-from photo_pipeline.storage.inventory import recorded_files
-from photo_pipeline.storage.mongo.client import Database, open_database
-from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
-from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.storage.upload_records import (
     read_upload_record,
     upload_record_key,
-    write_upload_record,
 )
-from photo_pipeline.tools.backup import bucket_copy, copy_folder, restore, run, snapshot
-from photo_pipeline.tools.backup.folder import DUMP, NOT_BACKED_UP
+from photo_pipeline.tools.backup import copy_folder, restore
+from photo_pipeline.tools.backup.folder import DUMP
 from photo_pipeline.tools.backup.missing_files import restore_missing_files
-from photo_pipeline.tools.backup.repository import BackupSnapshot, BackupSummary, Repository
-from photo_pipeline.tools.check.backups import check_backup
-from photo_pipeline.tools.check.finding import Severity
-from photo_pipeline.workflows.file_removal import remove_deleted
-from support.mock_bucket import BUCKET, MockBucket
-from support.servers.shared_database import separate_database
-from support.stored_photos import finished_photo, small_photo
+from support.backed_up_site import (
+    Site,
+    backed_up_site,  # noqa: F401
+    files_in,
+    keys_of,
+)
 
-ALL_PARTS = bucket_copy.PARTS
 RECORD = "takedowns/bans/0a.1700000000000.banned.json"
-
-
-def files_in(folder: Path) -> dict[str, bytes]:
-    paths = filter(Path.is_file, folder.rglob("*"))
-    files = {str(path.relative_to(folder)): path.read_bytes() for path in paths}
-    return {key: data for key, data in files.items() if not key.startswith(NOT_BACKED_UP)}
-
-
-@dataclass
-class MemoryRepository:
-    """Replaces restic, which quick tests cannot expect."""
-
-    environment: dict[str, str]
-    content: dict[BackupSnapshot, dict[str, bytes]] = field(default_factory=dict)
-    downloaded: list[str] = field(default_factory=list)
-    forget: AsyncMock = field(default_factory=AsyncMock)
-    lock_timeout_s: float = 0
-    check = unlock = AsyncMock()
-    folder = None
-    name = location_hash = "repository"
-
-    def add(self, files: dict[str, bytes], *tags: str, days: float = 0) -> BackupSnapshot:
-        name = str(len(self.content))
-        at = utc_now() + timedelta(days=days)
-        added = BackupSnapshot(id=name, short_id=name, time=at, tags=tags)
-        self.content[added] = files
-        return added
-
-    async def snapshots(self) -> list[BackupSnapshot]:
-        return sorted(self.content, key=lambda each: each.time)
-
-    async def back_up(self, folder: Path, *, storage_id, generation, has_photos, **_):
-        tags = [f"storage={storage_id}", f"generation={generation}"]
-        added = self.add(files_in(folder), *tags, *([] if has_photos else ["photos=none"]))
-        return BackupSummary(added.id, 0, 0, 0, ())
-
-    async def files(self, snapshot: BackupSnapshot) -> AsyncIterator[tuple[str, int]]:
-        for key, data in sorted(self.content[snapshot].items()):
-            yield key, len(data)
-
-    async def restore_files(self, snapshot, target: Path, paths: Iterable[str]) -> None:
-        for key in self.content[snapshot].keys() & set(paths):
-            (target / key).parent.mkdir(parents=True, exist_ok=True)
-            (target / key).write_bytes(self.content[snapshot][key])
-            self.downloaded.append(key)
-
-
-@dataclass
-class Site:
-    settings: Settings
-    database: Database
-    bucket: MockBucket
-    repository: MemoryRepository
-    storage_id: str
-    copy: Path
-    heartbeat: AsyncMock
-    parts: list[str]
-
-    @property
-    def photos(self) -> MongoPhotos:
-        return MongoPhotos(self.database)
-
-    @property
-    def blobs(self) -> Blobs:
-        return open_blobs(self.settings.store.storage_url)
-
-    @property
-    def newest(self) -> dict[str, bytes]:
-        """The files of the newest snapshot, without the dump."""
-        *_, files = self.repository.content.values()
-        return {key: data for key, data in files.items() if key != DUMP}
-
-    async def upload(self) -> Photo:
-        data = small_photo(Random(len(self.bucket.content)))  # noqa: S311
-        photo = await finished_photo(self.photos, self.blobs, data)
-        await write_upload_record(photo, self.blobs)
-        shard = shard_of(photo.id)
-        used = {*self.parts, *(part for part in ALL_PARTS if part.endswith(f"/{shard}"))}
-        self.parts[:] = [part for part in ALL_PARTS if part in used]
-        return photo
-
-    async def delete(self, photo: Photo, trash: Trash | None = None) -> None:
-        await mark_deleted(self.photos, photo.id, trash)
-        await remove_deleted(await self.photos.get(photo.id), self.photos, self.blobs)
-
-    async def back_up(self, **options: bool) -> int:
-        self.heartbeat.reset_mock()
-        self.repository.forget.reset_mock()
-        return await run.back_up(self.settings, keep_s=3600, heartbeat_url=Mock(), **options)
-
-    async def warning(self) -> str | None:
-        finding = await check_backup(self.settings)
-        return f"{finding.text}; {finding.remedy}" if finding.verdict is Severity.WARNING else None
-
-
-@pytest.fixture
-async def site(
-    tmp_path: Path, aiohttp_server: AiohttpServer, monkeypatch: pytest.MonkeyPatch
-) -> AsyncIterator[Site]:
-    """Yield a site without photos. To save time, its backups list only the shards in use."""
-    bucket = MockBucket()
-    url = f"s3://{BUCKET}?endpoint=http://127.0.0.1:{(await aiohttp_server(bucket.app)).port}"
-    for name in ("copies", "temporary"):
-        (tmp_path / name).mkdir()
-    repository = MemoryRepository({"BACKUP_PHOTOS": str(tmp_path / "copies")})
-    parts = [part for part in ALL_PARTS if part.rpartition("/")[-1] not in SHARDS]
-    monkeypatch.setenv("PHOTO_S3_ACCESS_KEY_ID", "photos")
-    monkeypatch.setenv("PHOTO_S3_SECRET_ACCESS_KEY", "only-for-photos")
-    monkeypatch.setattr("tempfile.tempdir", str(tmp_path / "temporary"))
-    monkeypatch.setattr(Repository, "from_environment", lambda: repository)
-    monkeypatch.setattr(bucket_copy, "PARTS", parts)
-    monkeypatch.setattr(snapshot, "dump_database", AsyncMock())
-    monkeypatch.setattr(run, "find_mongo_tool", AsyncMock())
-    monkeypatch.setattr(run, "send_heartbeat", heartbeat := AsyncMock())
-    with separate_database() as mongo_url:
-        variables = {"PHOTO_MONGO_URL": mongo_url, "PHOTO_STORAGE_URL": url}
-        settings = read_settings(variables | {"PHOTO_STORAGE_RESERVE_BYTES": "1000000"})
-        async with open_database(mongo_url) as database:
-            await storage_identity(url, PHOTOS, database).refresh()
-            storage_id = (await MongoStorageRecords(database).find()).id
-            copy = tmp_path / "copies" / storage_id
-            yield Site(settings, database, bucket, repository, storage_id, copy, heartbeat, parts)
-
-
-def keys_of(photo: Photo) -> set[str]:
-    return {*recorded_files(photo), upload_record_key(photo.id)}
 
 
 async def test_snapshot_has_the_bucket_and_only_new_files_are_fetched(site: Site) -> None:
@@ -226,21 +85,6 @@ async def test_lost_rendition_is_only_a_warning(site: Site, capsys) -> None:
     assert "recover --missing-files" in capsys.readouterr().err
 
 
-@pytest.mark.parametrize("trash", [None, Trash(until=utc_now() + timedelta(days=7))])
-async def test_original_without_a_copy_fails_until_its_photo_is_deleted(site, capsys, trash):
-    photo = await site.upload()
-    site.bucket.remove(photo.original)
-
-    assert await site.back_up() == 1
-    assert f"{photo.original}; this snapshot lacks it too" in capsys.readouterr().err
-    site.repository.forget.assert_not_awaited()
-    assert await restore_missing_files(site.settings) == 1
-
-    await site.delete(photo, trash)
-    assert await site.back_up() == 0
-    assert await site.warning() is None
-
-
 async def test_file_that_replaces_a_listed_one_is_fetched(site: Site) -> None:
     photo = await site.upload()
     folder, _ = photo_prefixes(photo.id)
@@ -256,34 +100,114 @@ async def test_file_that_replaces_a_listed_one_is_fetched(site: Site) -> None:
     assert site.newest == site.bucket.content
 
 
-async def test_photo_that_is_deleted_during_the_comparison_is_not_lost(site, monkeypatch) -> None:
-    photo = await site.upload()
-    site.bucket.remove(photo.original)
+async def test_volume_of_the_image_is_the_default_folder(site: Site) -> None:
+    copy_folder.BUCKET_COPY_VOLUME.mkdir(parents=True)
+    await site.upload()
 
-    async def outdated_pages(_) -> AsyncIterator[list[Photo]]:
-        await site.delete(photo)
-        yield [photo]
-
-    monkeypatch.setattr(bucket_copy, "all_photos", outdated_pages)
     assert await site.back_up() == 0
 
+    assert files_in(copy_folder.BUCKET_COPY_VOLUME / site.storage_id) == site.bucket.content
+    assert not site.copy.exists()
 
-async def test_full_disk_keeps_its_reserve_and_no_erased_photo(site: Site, monkeypatch) -> None:
+
+async def test_unusable_default_folder_does_not_stop_the_dump(site: Site, tmp_path, capsys) -> None:
+    (tmp_path / "cache").touch()
+
+    assert await site.back_up() == 1
+
+    (files,) = site.repository.content.values()
+    assert files.keys() == {DUMP}
+    assert f"cannot create {site.copy.parent}" in capsys.readouterr().err
+
+
+async def test_without_room_only_the_database_is_saved(site: Site, monkeypatch, capsys) -> None:
     photos = [await site.upload() for _ in range(3)]
     await site.back_up()
+    with_photos = site.newest
     erased = max(photos, key=lambda photo: shard_of(photo.id))
     await site.delete(erased)
-    late = await site.upload()
+    late = [await site.upload() for _ in range(2)]
+    new_bytes = sum(len(site.bucket.content[key]) for photo in late for key in keys_of(photo))
+    needed_bytes = new_bytes + site.settings.http.storage_reserve_bytes
 
     with monkeypatch.context() as patch:
-        patch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=1_000_001))
-        with pytest.raises(BackupError, match=r"no space left.*PHOTO_STORAGE_RESERVE_BYTES"):
-            await site.back_up()
+        patch.setattr(shutil, "disk_usage", lambda _: SimpleNamespace(free=needed_bytes - 1))
+        assert [await site.back_up() for _ in range(2)] == [1, 1]
 
-    assert not (keys_of(erased) | keys_of(late) | {DUMP}) & files_in(site.copy).keys()
-    assert len(site.repository.content) == 1
+    *_, newest = site.repository.content
+    assert not newest.has_photos
+    assert site.repository.content[newest].keys() == {DUMP}
+    assert site.kept == [with_photos | {DUMP: b""}]
+    assert not (keys_of(erased) | {DUMP}).union(*map(keys_of, late)) & files_in(site.copy).keys()
+    site.heartbeat.assert_not_awaited()
+    for message in (capsys.readouterr().err, await site.warning()):
+        assert f"({needed_bytes:,} bytes) in {site.copy}" in message
+        assert "Make room" in message
+        assert "BACKUP_PHOTOS=elsewhere" in message
+
     assert await site.back_up() == 0
     assert site.newest == site.bucket.content
+    assert not site.kept
+
+
+@pytest.mark.parametrize("code", ["InvalidObjectState", "AccessDenied"])
+async def test_unreadable_objects_stop_nothing_else(site: Site, capsys, code: str) -> None:
+    erased = await site.upload()
+    await site.back_up()
+    await site.delete(erased)
+    frozen, other = await site.upload(), await site.upload()
+    rendition = next(other.renditions).key
+    site.bucket.refused = dict.fromkeys((frozen.original, rendition), code)
+
+    assert await site.back_up() == 1
+
+    assert site.newest.keys() == site.bucket.content.keys() - {frozen.original, rendition}
+    errors = capsys.readouterr().err
+    assert f"{frozen.id}: {frozen.original} is unreadable" in errors
+    assert f"unreadable files (1), such as {rendition}" in errors
+    site.bucket.refused.clear()
+    assert await site.back_up() == 0
+
+
+async def test_outage_during_the_copy_names_no_photo(site: Site, capsys) -> None:
+    photo = await site.upload()
+
+    def refuse_everything(key: str) -> None:
+        if key == photo.original:
+            site.bucket.refused = dict.fromkeys((key, ""), "AccessDenied")
+
+    site.bucket.before_read = refuse_everything
+    with pytest.raises(StorageDownError):
+        await site.back_up()
+
+    assert photo.id not in capsys.readouterr().err
+    site.repository.forget.assert_not_awaited()
+
+
+async def test_overwritten_original_does_not_replace_its_copy(site: Site) -> None:
+    photo = await site.upload()
+    await site.back_up()
+    original = site.newest[photo.original]
+    site.bucket.put(photo.original, original[::-1])
+
+    assert await site.back_up() == 1
+
+    assert site.newest[photo.original] == original
+    assert not site.repository.downloaded
+
+
+async def test_older_snapshot_is_kept_if_the_copy_is_lost_too(site: Site) -> None:
+    photo = await site.upload()
+    await site.back_up()
+    site.bucket.remove(photo.original)
+    await site.back_up()
+    shutil.rmtree(site.copy)
+
+    assert await site.back_up() == 1
+
+    _, second, _ = site.repository.content.values()
+    (kept,) = site.kept
+    assert kept is second
 
 
 async def test_restore_that_begins_during_the_copy_prevents_the_snapshot(site: Site) -> None:
@@ -300,21 +224,41 @@ async def test_restore_that_begins_during_the_copy_prevents_the_snapshot(site: S
     assert not site.repository.content
 
 
-async def test_operator_can_end_each_warning(site: Site) -> None:
+@pytest.mark.parametrize("value", ["elsewhere", "{}"])
+async def test_former_copy_is_removed_only_by_a_backup_without_losses(site, tmp_path, value):
+    photo = await site.upload()
     await site.back_up()
-    site.repository.environment.clear()
+    original = site.newest[photo.original]
+    (tmp_path / "other").mkdir()
+    site.repository.environment["BACKUP_PHOTOS"] = value.format(tmp_path / "other")
+    site.bucket.put(photo.original, original[::-1])
 
-    await site.back_up()
-    for text in ("BACKUP_PHOTOS=/", "BACKUP_PHOTOS=elsewhere", f"copy in {site.copy}"):
-        assert text in await site.warning()
+    assert await site.back_up() == 1
+    assert files_in(site.copy)[photo.original] == original
+    assert [files[photo.original] for files in site.kept] == [original]
 
+    assert await restore_missing_files(site.settings) == 0
+    assert await site.back_up() == 0
+    assert not site.copy.exists()
+    assert bool(site.newest) is (value != "elsewhere")
+    assert await site.warning() is None
+
+
+async def test_copy_of_another_site_stays(site: Site) -> None:
+    other = site.copy.with_name("0" * 32)
+    other.mkdir(parents=True)
+    assert await site.back_up() == 0
+    assert other.exists()
+
+
+async def test_site_that_copies_its_bucket_itself_downloads_no_photo(site: Site) -> None:
     site.repository.environment["BACKUP_PHOTOS"] = "elsewhere"
-    await site.back_up()
-    assert "BACKUP_PHOTOS" not in await site.warning()
-    assert not site.newest
+    photo = await site.upload()
+    site.bucket.fetched.clear()
 
-    shutil.rmtree(site.copy)
-    await site.back_up()
+    assert await site.back_up() == 0
+
+    assert not keys_of(photo) & {*site.bucket.fetched, *site.newest}
     assert await site.warning() is None
 
 
@@ -384,18 +328,6 @@ async def test_photo_that_is_erased_while_it_returns_leaves_no_file(site, monkey
     await restore_missing_files(site.settings)
 
     assert not keys_of(photo) & site.bucket.content.keys()
-
-
-async def test_overwritten_original_returns_from_an_older_snapshot(site: Site) -> None:
-    photo = await site.upload()
-    original = site.bucket.content[photo.original]
-    await site.back_up()
-    site.bucket.put(photo.original, b"overwritten")
-    assert await site.back_up() == 1
-
-    assert await restore_missing_files(site.settings) == 0
-
-    assert site.bucket.content[photo.original] == original
 
 
 async def test_records_of_another_server_do_not_return(site: Site) -> None:

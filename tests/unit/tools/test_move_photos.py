@@ -1,7 +1,6 @@
 """A move to a bucket loses no photo, and deletes nothing in a bucket that it does not own."""
 
 import asyncio
-import re
 import shutil
 import sys
 from collections.abc import AsyncIterator
@@ -220,20 +219,6 @@ async def test_old_files_are_deleted_only_with_a_snapshot_and_a_whole_bucket(
     assert (site.volume / "moved").is_dir()
     site.patch.setattr(storages, "PHOTOS_VOLUME", site.volume)
     assert ("old files" in dict(checks(["api"], read_settings()))) is bool(problem)
-
-
-@pytest.mark.usefixtures("synchronize")
-@pytest.mark.parametrize("value", ["", "elsewhere"])
-async def test_move_says_how_to_keep_the_photos_in_the_backup(site: Site, capsys, value) -> None:
-    await FileBlobs(site.volume).write("originals/00/a/a.jpg", bytes(300_000))
-    await site.run("finish")
-    site.use(site.url)
-    site.patch.setenv("BACKUP_PHOTOS", value)
-
-    await site.run("retire", "clear")
-
-    advice = re.search(r"add BACKUP_PHOTOS=/.* about 0.3 MB of disk", capsys.readouterr().err)
-    assert bool(advice) is not bool(value)
 
 
 async def test_volume_without_a_move_is_not_retired(site: Site) -> None:

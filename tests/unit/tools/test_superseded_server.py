@@ -2,7 +2,7 @@
 
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
 from pathlib import Path
@@ -23,7 +23,6 @@ from photo_pipeline.storage.identity.generation import FIRST, FOLDER, Generation
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.mongo.client import Database, open_database
-from photo_pipeline.storage.mongo.installation.backups import record_backup
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.tools.backup import restore, take_over
@@ -35,7 +34,6 @@ from photo_pipeline.tools.backup.repository import (
     rival_snapshot,
     superseding_snapshot,
 )
-from photo_pipeline.tools.check.backups import check_backup
 from photo_pipeline.tools.check.finding import Severity
 from photo_pipeline.tools.check.storages import check_storage
 from photo_pipeline.tools.recovery.run import recover
@@ -377,25 +375,3 @@ def test_earlier_server_is_a_rival_after_a_day(generations, rival: str | None) -
     ]
     found = rival_snapshot(snapshots)
     assert (found and found.id) == rival
-
-
-@pytest.mark.parametrize(
-    ("archive_url", "verdict"),
-    [
-        (None, Severity.WARNING),
-        ("s3://photos/archive", Severity.WARNING),
-        ("s3://archive", Severity.OK),
-        ("file:///srv/archive", Severity.OK),
-    ],
-)
-async def test_photos_that_no_backup_and_no_archive_has_are_a_warning(old, archive_url, verdict):
-    await record_backup(old.database, utc_now(), "hash", has_photos=False)
-    if archive_url:  # as in Compose, only the role "archive" has the setting
-        record = {"storage": "id", "url": archive_url, "used_at": utc_now()}
-        await old.database["installation"].insert_one({"_id": archive_url, **record})
-    store = old.settings.store.model_copy(update={"storage_url": "s3://photos/site"})
-
-    finding = await check_backup(replace(old.settings, store=store))
-
-    assert finding.verdict is verdict
-    assert "the photos are in S3, and not in this snapshot" in finding.text

@@ -11,11 +11,9 @@ import time
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple
+from typing import TYPE_CHECKING, Final
 
-from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.errors import BackupError
+from photo_pipeline.errors import BackupError, BlobUnavailableError, StorageFullError
 from photo_pipeline.running.lifecycle import only_first_error
 from photo_pipeline.storage.blobs import (
     IDENTITIES,
@@ -28,14 +26,13 @@ from photo_pipeline.storage.blobs import (
 )
 from photo_pipeline.storage.identity import takedown_count
 from photo_pipeline.storage.identity.id_files import key_of
-from photo_pipeline.storage.inventory import all_photos, with_files
 from photo_pipeline.storage.local.durable import TEMPORARY
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.takedown_files import BANS, OWNERS
 from photo_pipeline.text.plurals import counted
-from photo_pipeline.tools.backup.folder import require_space
-from photo_pipeline.tools.backup.needed_files import has_lost_original, needed_among
+from photo_pipeline.tools.backup.lost_originals import raise_in_outage, stamp_of
+from photo_pipeline.tools.backup.needed_files import hashes_of_originals, needed_among
 from photo_pipeline.tools.backup.programs import PROGRESS_INTERVAL_S, format_size, show
 from photo_pipeline.tools.backup.repository import MAX_PASSES
 from photo_pipeline.tools.recovery.files import copy_blob
@@ -43,9 +40,10 @@ from photo_pipeline.tools.recovery.files import copy_blob
 if TYPE_CHECKING:  # it needs the extra s3
     from photo_pipeline.storage.s3.blobs import S3Blobs
 
-PARTS: Final = (
-    *(f"{ORIGINALS}/{shard}" for shard in SHARDS),
-    *(f"{RENDITIONS}/{shard}" for shard in SHARDS),
+PHOTO_PARTS: Final = tuple(
+    f"{kind}/{shard}" for kind in (ORIGINALS, RENDITIONS) for shard in SHARDS
+)
+RECORD_PARTS: Final = (
     IDENTITIES,
     takedown_count.FOLDER,
     *(f"{TAKEDOWNS}/{shard}" for shard in (*SHARDS, OWNERS, BANS)),
@@ -54,22 +52,14 @@ PARTS: Final = (
 CONCURRENT_FETCHES: Final = 16
 
 
-class LostOriginal(NamedTuple):
-    """An original that the database needs, and that the bucket lacks."""
-
-    photo_id: str
-    key: str
-    has_copy: bool
-
-
 @dataclass(slots=True)
 class CopyResult:
-    """What an update has fetched, and what the bucket has lost."""
+    """What an update has fetched, and the keys of what the bucket has not returned."""
 
     fetched_files: int = 0
     fetched_bytes: int = 0
-    lost_originals: list[LostOriginal] = field(default_factory=list)
-    other_lost_files: int = 0
+    unreadable: set[str] = field(default_factory=set)
+    lost_renditions: set[str] = field(default_factory=set)
 
 
 @dataclass(kw_only=True)
@@ -82,37 +72,42 @@ class BucketCopy:
     storage_id: str
     reserve_bytes: int
     _result: CopyResult = field(default_factory=CopyResult)
-    _kept_originals: set[str] = field(default_factory=set)  # which the bucket's listing has lacked
-    _lack_of_space: BackupError | None = None
     _shown_at: float = field(default_factory=time.monotonic)
 
-    async def update(self) -> CopyResult:
-        """Fetch what is new, and remove what was deleted.
+    async def update(self, dump: Path) -> CopyResult:
+        """Remove what was deleted, and fetch what is new, if there is also room for the *dump*.
 
-        Raises BackupError or BlobUnavailableError; the next update resumes the work.
+        Raises StorageFullError without that room, and BackupError or BlobUnavailableError. The next
+        update resumes the work.
         """
         shutil.rmtree(self.folder / TEMPORARY, ignore_errors=True)  # of a killed backup
-        for part in PARTS:
+        # Compare all photos first. Then erased ones leave the folder in any case, and a copy that
+        # cannot become complete takes no room from MongoDB and RabbitMQ.
+        lacking_bytes = {}
+        for part in PHOTO_PARTS:
+            if changed := await self._compare(part, without=()):
+                lacking_bytes[part] = _bytes_of(changed)
+        self._require_room(sum(lacking_bytes.values()) + stamp_of(dump).size)
+        for part in (*lacking_bytes, *RECORD_PARTS):
             await self._update_part(part)
-        if self._lack_of_space:  # only now, so that all erased photos have left the folder
-            raise self._lack_of_space
-        async for page in all_photos(self.photos):
-            await asyncio.gather(*map(self._check_original, page))
-        self._result.lost_originals.sort()
         return self._result
 
     async def _update_part(self, part: str) -> None:
-        vanished: set[str] = set()
+        skipped: set[str] = set()
         for _ in range(MAX_PASSES):
-            listed = await self._list_bucket(part, without=vanished)
-            copied = dict(_stamps_under(self.folder, part))
-            await self._remove_unneeded(part, copied.keys() - listed.keys())
-            changed = {key: stamp for key, stamp in listed.items() if copied.get(key) != stamp}
-            missed = await self._fetch_all(changed) if self._has_room_for(changed) else set()
+            changed = await self._compare(part, without=skipped)
+            missed = await self._fetch_all(part, changed) if changed else set()
             if not missed:
                 return
-            vanished |= missed  # list again, because a replacement may have arrived
+            skipped |= missed  # list again, because a replacement may have arrived
         raise BackupError("the backup is incomplete, because files kept changing; repeat it")
+
+    async def _compare(self, part: str, without: Collection[str]) -> dict[str, FileStamp]:
+        """Remove the deleted files of *part*, and return those that are new or have changed."""
+        listed = await self._list_bucket(part, without)
+        copied = dict(_stamps_under(self.folder, part))
+        await self._remove_unneeded(part, copied.keys() - listed.keys())
+        return {key: stamp for key, stamp in listed.items() if copied.get(key) != stamp}
 
     async def _list_bucket(self, part: str, without: Collection[str]) -> dict[str, FileStamp]:
         stamps = await self.bucket.stamps_under(part)
@@ -133,40 +128,33 @@ class BucketCopy:
             kept = unlisted  # the service never deletes a recovery record
         else:
             kept = set(await needed_among(unlisted, self.photos))
-            if part.startswith(ORIGINALS):
-                self._kept_originals |= kept
-            else:
-                self._result.other_lost_files += len(kept)
+            if part.startswith(RENDITIONS):
+                self._result.lost_renditions |= kept
         copy = FileBlobs(self.folder)
         for key in unlisted - kept:
             await copy.delete(key)
 
-    def _has_room_for(self, files: Mapping[str, FileStamp]) -> bool:
-        if files and not self._lack_of_space:
-            needed_bytes = sum(stamp.size for stamp in files.values()) + self.reserve_bytes
-            reserve = format_size(self.reserve_bytes)
-            purpose = (
-                f"the next part of the bucket's copy, with {reserve} kept free "
-                "(PHOTO_STORAGE_RESERVE_BYTES),"
+    def _require_room(self, new_bytes: int) -> None:
+        free_bytes = shutil.disk_usage(self.folder).free
+        needed_bytes = new_bytes + self.reserve_bytes
+        if free_bytes < needed_bytes:
+            raise StorageFullError(
+                f"no space left: the bucket's copy needs {format_size(needed_bytes)} "
+                f"({needed_bytes:,} bytes) in {self.folder}, which has {format_size(free_bytes)} "
+                f"free. That includes {format_size(self.reserve_bytes)} that stay free for uploads "
+                "(PHOTO_STORAGE_RESERVE_BYTES)"
             )
-            try:
-                require_space(self.folder, needed_bytes, purpose)
-            except BackupError as error:
-                self._lack_of_space = BackupError(
-                    f"{error.message}\nGive that folder a disk as large as the bucket, or see "
-                    "docs/operations/backup.md#photos-in-s3"
-                )
-        return not self._lack_of_space
 
-    async def _fetch_all(self, files: Mapping[str, FileStamp]) -> set[str]:
-        """Return the keys that have vanished since their listing."""
+    async def _fetch_all(self, part: str, files: Mapping[str, FileStamp]) -> set[str]:
+        """Return the keys that have vanished since their listing, or are damaged or unreadable."""
+        self._require_room(_bytes_of(files))  # again, because others write to the disk too
+        hashes = await hashes_of_originals(files, self.photos) if part.startswith(ORIGINALS) else {}
         pending = iter(files.items())
         missed = set()
-        copy = FileBlobs(self.folder)
 
         async def fetch_pending() -> None:
             for key, stamp in pending:
-                if await copy_blob(self.bucket, key, copy, key, sha256=None):
+                if await self._fetch(key, hashes.get(key)):
                     os.utime(self.folder / key, (stamp.modified_s, stamp.modified_s))
                     self._count(stamp)
                 else:
@@ -178,6 +166,18 @@ class BucketCopy:
                     tasks.create_task(fetch_pending())
         return missed
 
+    async def _fetch(self, key: str, sha256: str | None) -> bool:
+        """Return whether the file was copied. A damaged original replaces no copy."""
+        try:
+            return await copy_blob(self.bucket, key, FileBlobs(self.folder), key, sha256)
+        except StorageFullError:
+            raise
+        except BlobUnavailableError as error:
+            await raise_in_outage(self.bucket)
+            show(f"  {error.message}")
+            self._result.unreadable.add(key)
+            return False
+
     def _count(self, fetched: FileStamp) -> None:
         result = self._result
         result.fetched_files += 1
@@ -186,31 +186,13 @@ class BucketCopy:
             show(f"  {counted(result.fetched_files, 'file')}, {format_size(result.fetched_bytes)}")
             self._shown_at = time.monotonic()
 
-    async def _check_original(self, photo: Photo) -> None:
-        """Note a lost original. Only one that the listings have not shown costs a request."""
-        expected = with_files(photo)
-        if expected is None:
-            return
-        key = expected.original
-        has_copy = _size_of(self.folder / key) == expected.bytes
-        if has_copy and key not in self._kept_originals:
-            return
-        if not has_copy and photo.status is PhotoStatus.DELETED:
-            return  # the operator has given it up
-        if await has_lost_original(photo, self.photos, self.bucket):
-            self._result.lost_originals.append(LostOriginal(photo.id, key, has_copy))
+
+def _bytes_of(files: Mapping[str, FileStamp]) -> int:
+    return sum(stamp.size for stamp in files.values())
 
 
 def _stamps_under(folder: Path, part: str) -> Iterator[tuple[str, FileStamp]]:
     for parent, _, names in os.walk(folder / part):
         prefix = Path(parent).relative_to(folder)
         for name in names:
-            found = Path(parent, name).stat()
-            yield f"{prefix}/{name}", FileStamp(found.st_size, int(found.st_mtime))
-
-
-def _size_of(path: Path) -> int | None:
-    try:
-        return path.stat().st_size
-    except FileNotFoundError:
-        return None
+            yield f"{prefix}/{name}", stamp_of(Path(parent, name))

@@ -3,9 +3,8 @@
 The database is not replaced, and decides which files return. So the roles may keep running.
 """
 
-import asyncio
 import socket
-from collections.abc import AsyncIterable, AsyncIterator, Iterable, Sequence
+from collections.abc import AsyncIterable, AsyncIterator, Collection, Iterable, Sequence
 from contextlib import aclosing
 from dataclasses import dataclass
 from pathlib import Path
@@ -21,7 +20,7 @@ from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import open_verified, storage_identity
 from photo_pipeline.running.lifecycle import finish_all
 from photo_pipeline.settings import Settings
-from photo_pipeline.storage.backends import open_blobs
+from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs
 from photo_pipeline.storage.identity.generation import Generation, Generations
 from photo_pipeline.storage.identity.id_files import id_file_content, key_of
@@ -30,14 +29,22 @@ from photo_pipeline.storage.inventory import PAGE, all_photos, recorded_files
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database, open_database
+from photo_pipeline.storage.mongo.installation.original_checks import read_check_record
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.upload_records import update_upload_record, upload_record_key
 from photo_pipeline.tools.backup.folder import only_command, working_folder
-from photo_pipeline.tools.backup.needed_files import has_lost_original, needed_among
+from photo_pipeline.tools.backup.lost_originals import LostOriginal, OriginalsCheck
+from photo_pipeline.tools.backup.needed_files import needed_among
 from photo_pipeline.tools.backup.programs import show
-from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository
-from photo_pipeline.tools.backup.snapshot_files import SnapshotFile, download, lacking_files
+from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository, with_photos
+from photo_pipeline.tools.backup.snapshot_files import (
+    SnapshotFile,
+    download,
+    keys_in,
+    lacking_files,
+)
 from photo_pipeline.tools.recovery.files import ReplacedFiles, copy_blob, replace_files, start_run
 from photo_pipeline.workflows.takedowns import record_takedowns
 
@@ -51,18 +58,23 @@ async def restore_missing_files(settings: Settings, *, dry_run: bool = False) ->
     blobs = open_blobs(url)
     async with open_database(settings.store.mongo_url) as database:
         storage_id = await _storage_id(url, database)
-        snapshots = _with_photos(await repository.snapshots(), storage_id)
+        snapshots = with_photos(await repository.snapshots(), storage_id)
+        if not snapshots:
+            raise BackupError(
+                "no snapshot has this site's photos, so nothing was changed; to use your own copy, "
+                "see docs/operations/backup-tools.md#restore"
+            )
         stores = mongo_stores(database)
-        show("looking for missing originals")
-        lost = await _lost_originals(stores.photos, blobs)
+        show("looking for missing and damaged originals")
+        lost = await _lost_originals(url, database, repository)
         if dry_run:
-            lines = [f"{key} is missing" for key in lost]
-            print("\n".join([*lines, "nothing was changed"]))  # noqa: T201  # the result
+            print("\n".join([*map(str, lost), "nothing was changed"]))  # noqa: T201  # the result
             return 0
         folder = working_folder(url)
         folder.mkdir(parents=True, exist_ok=True)
         with only_command(folder):
-            refill = Refill(repository, folder, stores.photos, blobs, lost)
+            files = {each.file.key: SnapshotFile(each.file.key, each.file.bytes) for each in lost}
+            refill = Refill(repository, folder, stores.photos, blobs, files)
             await refill.run(snapshots, await Generations(blobs, database).current())
             if await blobs.size(key_of(storage_id)) is None:
                 content = id_file_content(database.name, socket.gethostname())
@@ -71,8 +83,8 @@ async def restore_missing_files(settings: Settings, *, dry_run: bool = False) ->
             await _record_takedowns(stores, blobs)
             await MongoBookmark(database, BOOKMARK).reset()  # reconcile adds the owners' erasures
             show("looking for files that are still missing")
-            replaced = await _replace_rest(settings, database, stores.photos, blobs)
-            retried = await _retry_failed(stores.photos, blobs)
+            replaced = await _replace_rest(settings, database, blobs, refill.lost)
+            retried = await _retry_failed(stores.photos, {photo.id for photo in replaced.lost})
     return _report(refill.copied, replaced, retried)
 
 
@@ -95,25 +107,16 @@ async def _storage_id(url: str, database: Database) -> str:
     return record.id
 
 
-def _with_photos(snapshots: Sequence[BackupSnapshot], storage_id: str) -> list[BackupSnapshot]:
-    """Return this installation's snapshots that have photos, the newest first."""
-    found = [each for each in snapshots if each.has_photos and each.storage_id == storage_id]
-    if not found:
-        raise BackupError(
-            "no snapshot has this site's photos, so nothing was changed; to use your own copy, "
-            "see docs/operations/backup-tools.md#restore"
-        )
-    return found[::-1]
+async def _lost_originals(
+    url: str, database: Database, repository: Repository
+) -> list[LostOriginal]:
+    """Read all originals of a folder, because a failing disk changes bytes without a trace.
 
-
-async def _lost_originals(photos: Photos, blobs: Blobs) -> dict[str, SnapshotFile]:
-    lost = {}
-    async for page in all_photos(photos):
-        are_lost = await asyncio.gather(*(has_lost_original(each, photos, blobs) for each in page))
-        for photo, is_lost in zip(page, are_lost, strict=True):
-            if is_lost:
-                lost[photo.original] = SnapshotFile(photo.original, undeleted(photo).bytes)
-    return lost
+    In a bucket, read only what has changed since the latest backup.
+    """
+    record = await read_check_record(database, repository.location_hash)
+    trusted = () if local_folder(url) else record.intact
+    return await OriginalsCheck(url=url, database=database, trusted=trusted).run()
 
 
 @dataclass(slots=True)
@@ -157,8 +160,7 @@ class Refill:
     async def _copy(self, snapshot: BackupSnapshot, files: AsyncIterable[SnapshotFile]) -> None:
         async with aclosing(download(self.repository, snapshot, files, self.folder)) as batches:
             async for staging in batches:
-                paths = filter(Path.is_file, staging.rglob("*"))
-                keys = sorted(path.relative_to(staging).as_posix() for path in paths)
+                keys = keys_in(staging)
                 for start in range(0, len(keys), CONCURRENT_COPIES):
                     some_keys = keys[start : start + CONCURRENT_COPIES]
                     await finish_all(self._put_back(FileBlobs(staging), key) for key in some_keys)
@@ -205,20 +207,20 @@ async def _record_takedowns(stores: Stores, blobs: Blobs) -> None:
 
 
 async def _replace_rest(
-    settings: Settings, database: Database, photos: Photos, blobs: Blobs
+    settings: Settings, database: Database, blobs: Blobs, lost_keys: Collection[str]
 ) -> ReplacedFiles:
     archive_url = settings.archive.archive_url
     archive = await open_verified(archive_url, ARCHIVE, database) if archive_url else None
-    return await replace_files(photos, blobs, archive)
+    return await replace_files(MongoPhotos(database), blobs, archive, lost_keys)
 
 
-async def _retry_failed(photos: Photos, blobs: Blobs) -> int:
+async def _retry_failed(photos: Photos, lost_ids: Collection[str]) -> int:
     """Start a run for each photo that has failed only for a missing file; return how many."""
     runs = 0
     async for page in all_photos(photos, (PhotoStatus.FAILED,)):
         for photo in page:
             has_missed_file = photo.error and photo.error.code == MissingBlobError.code
-            if not has_missed_file or await has_lost_original(photo, photos, blobs):
+            if not has_missed_file or photo.id in lost_ids:
                 continue
             if await start_run(photo, photos):
                 runs += 1

@@ -1,9 +1,10 @@
-"""Ask the database whether a file that the storage lacks was deleted, or is lost."""
+"""Ask the database what it knows about the files of the storage."""
 
-from collections.abc import Collection
+from collections.abc import AsyncIterator, Collection
 
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.storage.blobs import SHARED_FOLDERS, Blobs
+from photo_pipeline.domain.removal.trash import undeleted
+from photo_pipeline.storage.blobs import SHARED_FOLDERS
 from photo_pipeline.storage.inventory import PAGE, with_files
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.workflows.file_removal import needed_keys
@@ -11,26 +12,32 @@ from photo_pipeline.workflows.file_removal import needed_keys
 
 async def needed_among(keys: Collection[str], photos: Photos) -> dict[str, Photo]:
     """Return those *keys* of originals and renditions that a photo needs, each with that photo."""
-    photo_ids = sorted(set(map(_photo_id_in, keys)))
     needed: dict[str, Photo] = {}
+    async for photo in _photos_of(keys, photos):
+        if with_files(photo):
+            needed |= {key: photo for key in needed_keys(photo) if key in keys}
+    return needed
+
+
+async def hashes_of_originals(keys: Collection[str], photos: Photos) -> dict[str, str]:
+    """Return the SHA-256 of the current, former and future originals of the photos of *keys*."""
+    hashes = {}
+    async for photo in _photos_of(keys, photos):
+        restored = undeleted(photo)
+        for file in (*restored.former_originals, restored.candidate, restored):
+            if file:
+                hashes[file.original] = file.sha256
+    return hashes
+
+
+async def _photos_of(keys: Collection[str], photos: Photos) -> AsyncIterator[Photo]:
+    photo_ids = sorted(set(map(_photo_id_in, keys)))
     for start in range(0, len(photo_ids), PAGE):
         for photo in await photos.get_all(photo_ids[start : start + PAGE]):
-            if with_files(photo):
-                needed |= {key: photo for key in needed_keys(photo) if key in keys}
-    return needed
+            yield photo
 
 
 def _photo_id_in(key: str) -> str:
     *_, rest = key.split("/", SHARED_FOLDERS)
     photo_id, _, _ = rest.partition("/")
     return photo_id
-
-
-async def has_lost_original(photo: Photo, photos: Photos, blobs: Blobs) -> bool:
-    """Return whether the original of *photo* is needed, but is missing or has another size."""
-    expected = with_files(photo)
-    if expected is None or await blobs.size(expected.original) == expected.bytes:
-        return False
-    # Read the document again, because a deletion or a replacement may have removed the file.
-    current = map(with_files, await photos.get_all([photo.id]))
-    return any(each and each.original == expected.original for each in current)

@@ -5,7 +5,6 @@ reads the repository, and runs no role, so nothing reaches the site, its CDN or 
 """
 
 import asyncio
-import hashlib
 from collections import Counter
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager
@@ -26,6 +25,7 @@ from photo_pipeline.storage.mongo.installation.backups import OVERDUE, count_pho
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.tools.backup.database_dump import find_mongo_tool, load_database
 from photo_pipeline.tools.backup.folder import DUMP, require_space
+from photo_pipeline.tools.backup.lost_originals import sha256_of
 from photo_pipeline.tools.backup.programs import format_size, show
 from photo_pipeline.tools.backup.repository import BackupSnapshot, Repository, latest_snapshot
 from photo_pipeline.tools.backup.restore import restore_dump, restore_snapshot
@@ -146,19 +146,11 @@ def _check_files(photo: Photo, storage: Path, content: RestoredContent) -> None:
     if expected.status is not PhotoStatus.DONE:  # the workers would make its renditions
         expected = only_original(expected)
     for key, recorded in recorded_files(expected).items():
-        if _sha256(storage / key) == recorded.sha256:
+        if sha256_of(storage / key) == recorded.sha256:
             content.whole_files += 1
         else:
             content.damaged_files += 1
             show(f"{photo.id}: {key} is missing or damaged")
-
-
-def _sha256(path: Path) -> str | None:
-    try:
-        with path.open("rb") as file:
-            return hashlib.file_digest(file, "sha256").hexdigest()
-    except FileNotFoundError:
-        return None
 
 
 def _report(snapshot: BackupSnapshot, content: RestoredContent, *, is_whole: bool) -> Iterator[str]:

@@ -12,7 +12,7 @@ import re
 import shutil
 import tempfile
 import time
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from itertools import takewhile
@@ -57,6 +57,7 @@ LOCK_RETRY_INTERVAL_S: Final = 10.0
 CHECKED_SAMPLE: Final = "200M"
 """How much data a check reads. restic turns this into a number of random files, whose sizes differ,
 so it is well below the limit of 500 MB."""
+LET_USER_READ: Final = "run the command as the user of the roles, and let that user read every file"
 
 _STORAGE_TAG: Final = "storage="
 _GENERATION_TAG: Final = "generation="
@@ -132,6 +133,12 @@ def _generation_number(snapshot: BackupSnapshot) -> int:
     return snapshot.generation.number if snapshot.generation else 0
 
 
+def with_photos(snapshots: Sequence[BackupSnapshot], storage_id: str) -> list[BackupSnapshot]:
+    """Return this installation's snapshots that have photos, the newest first."""
+    found = [each for each in snapshots if each.has_photos and each.storage_id == storage_id]
+    return found[::-1]
+
+
 def superseding_snapshot(
     snapshots: Sequence[BackupSnapshot], own: Generation
 ) -> BackupSnapshot | None:
@@ -166,6 +173,7 @@ class BackupSummary:
     total_bytes: int
     added_bytes: int
     vanished: Sequence[Path]  # removed after restic had listed them
+    unreadable: Sequence[Path] = ()  # files and folders that the snapshot lacks
 
 
 @dataclass(frozen=True, slots=True)
@@ -331,7 +339,13 @@ class Repository:
 
     async def back_up_site(self, folder: Path, *, excluded: Sequence[Path]) -> BackupSummary:
         """Make a snapshot of the site's *folder*, which ``snapshots`` does not list."""
-        return await self._back_up(folder, [f"--host={SITE_HOST}", "--exclude-caches"], excluded)
+        summary = await self._back_up(folder, [f"--host={SITE_HOST}", "--exclude-caches"], excluded)
+        if unreadable := summary.unreadable:
+            raise BackupError(
+                f"the backup is incomplete: restic cannot read {unreadable[0]} "
+                f"({len(unreadable)} in all); {LET_USER_READ}"
+            )
+        return summary
 
     async def _back_up(
         self, folder: Path, options: Sequence[str], excluded: Sequence[Path]
@@ -359,17 +373,19 @@ class Repository:
                 break
             show("  waiting for another command's lock on the repository")
             await asyncio.sleep(LOCK_RETRY_INTERVAL_S)
-        vanished = []
+        unread = []
         if result.status == UNREAD_FILES:
-            vanished = _vanished_files(result, folder)
+            unread = _unread_files(result, folder)
         elif result.status:
             raise _failure("backup", result)
+        vanished = set(filter(_has_vanished, unread))
         return BackupSummary(
             snapshot_id=summary["snapshot_id"][:8],
             files=summary["total_files_processed"],
             total_bytes=summary["total_bytes_processed"],
             added_bytes=summary["data_added"],
-            vanished=vanished,
+            vanished=sorted(vanished),
+            unreadable=sorted(set(unread) - vanished),
         )
 
     async def check(self) -> None:
@@ -377,17 +393,24 @@ class Repository:
         sample = f"--read-data-subset={CHECKED_SAMPLE}"
         await self._run("check", "--no-lock", "--with-cache", sample)
 
-    async def forget(self, keep_s: float, hosts: Sequence[str]) -> None:
-        """Remove each host's snapshots that are *keep_s* older than its latest, and their data."""
+    async def forget(self, keep_s: float, hosts: Sequence[str], kept: Collection[str] = ()) -> None:
+        """Remove each host's snapshots that are *keep_s* older than its latest, and their data.
+
+        The snapshots with the ids *kept* stay.
+        """
         hours = math.ceil(keep_s / 3600)
-        await self._run(
-            "forget",
+        selection = [
             *(f"--host={host}" for host in hosts),
             "--group-by=host",  # otherwise the snapshots of a former folder would stay for ever
             f"--keep-within={hours}h",
-            "--prune",
-            "--max-unused=0",  # otherwise erased photos could stay in the repository
-        )
+        ]
+        if kept:  # restic could spare a tag, but a new tag changes the id that the operator knows
+            lines = await self._run("forget", *selection, "--dry-run", "--json")
+            expired = [each for group in json.loads(lines[-1]) for each in group["remove"] or ()]
+            selection = [each["id"] for each in expired if each["id"] not in kept]
+        if selection:
+            # Without --max-unused=0, erased photos could stay in the repository.
+            await self._run("forget", *selection, "--prune", "--max-unused=0")
 
     async def index_ids(self) -> set[str]:
         """Return the ids of the index files, which change whenever data is added or pruned."""
@@ -508,18 +531,12 @@ def _reason(status: int, errors: Sequence[str]) -> str:
     return ProgramResult(status, [line for line in lines if line and _RETRY not in line]).reason
 
 
-def _vanished_files(result: ProgramResult, folder: Path) -> list[Path]:
-    """Return the files that restic could not read; raise BackupError if one still exists."""
+def _unread_files(result: ProgramResult, folder: Path) -> list[Path]:
+    """Return the files that restic could not read; raise BackupError if it names none."""
     messages = map(_parse, _own_errors(result))
     unread = [each["item"] for each in messages if each.get("message_type") == "error"]
     if not unread:
         raise _failure("backup", result)
-    if unreadable := [item for item in unread if not _has_vanished(folder / item)]:
-        raise BackupError(
-            f"the backup is incomplete: restic cannot read {folder / unreadable[0]} "
-            f"({len(set(unreadable))} in all); run the command as the user of the roles, "
-            "and let that user read every file"
-        )
     return [folder / item for item in unread]
 
 

@@ -1,7 +1,7 @@
 """Back up the database and then the photos, while the roles run: ``photo-pipeline backup``."""
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import Final, Never, TextIO
@@ -32,25 +32,24 @@ from photo_pipeline.storage.mongo.installation.backups import (
 )
 from photo_pipeline.text.plurals import counted
 from photo_pipeline.text.user_input import parse_seconds
-from photo_pipeline.tools.backup.bucket_copy import LostOriginal
-from photo_pipeline.tools.backup.copy_folder import CopySetting, note_copies
+from photo_pipeline.tools.backup.copy_folder import CopySetting, note_copies, remove_copy
 from photo_pipeline.tools.backup.database_dump import find_mongo_tool
 from photo_pipeline.tools.backup.folder import only_command, working_folder
 from photo_pipeline.tools.backup.heartbeat import send_heartbeat
+from photo_pipeline.tools.backup.losses import find_losses
 from photo_pipeline.tools.backup.programs import format_size, show
 from photo_pipeline.tools.backup.repository import (
     HOST,
     LATEST,
     SITE_HOST,
     BackupSnapshot,
-    BackupSummary,
     Repository,
     rival_snapshot,
     superseding_snapshot,
 )
 from photo_pipeline.tools.backup.site_files import SiteBackup, back_up_site
-from photo_pipeline.tools.backup.snapshot import SnapshotSource, verified_storage_id
-from photo_pipeline.tools.check.backups import further_warnings, how_to_copy_bucket
+from photo_pipeline.tools.backup.snapshot import NewSnapshot, SnapshotSource, verified_storage_id
+from photo_pipeline.tools.check.backups import rival_warning
 
 OTHER_SERVER_TIMEOUT_S: Final = 3600.0
 MIN_KEEP_S: Final = 3600  # restic counts in hours
@@ -75,7 +74,8 @@ async def back_up(
 ) -> int:
     """Make and check a snapshot; return the exit status.
 
-    Then remove the snapshots that are more than *keep_s* older than the new one.
+    Then remove the snapshots that are more than *keep_s* older than the new one, except those with
+    the last copy of an original.
     With *take_over*, supersede another server that makes backups of this site.
     """
     url = settings.store.storage_url
@@ -91,14 +91,14 @@ async def back_up(
             settings=settings,
             database=database,
             storage_id=storage_id,
-            copy=copy_setting.copy_of(storage_id),
+            copy_setting=copy_setting,
             mongodump=mongodump,
         )
         with only_command(folder) as lock:
             show("opening the repository")
             snapshots = await _open_repository(repository, database, storage_id)
             await _unlock_repository(repository, lock)
-            copies = await note_copies(copy_setting, storage_id, database)
+            outdated = await note_copies(copy_setting.copy_of(storage_id), storage_id, database)
             generations = Generations(open_blobs(url), database)
             own_generation = await generations.current()
             later = superseding_snapshot(snapshots, own_generation)
@@ -110,10 +110,8 @@ async def back_up(
                 generation = Generation.after([generation, *(one.generation for one in snapshots)])
                 rival = None
             rival_name = str(rival) if rival else None
-            for warning in _warnings(repository, folder):
+            for warning in _warnings(repository, folder, rival_name):
                 show(f"warning: {warning}")
-            for finding in further_warnings(copies, rival_name):
-                show(f"warning: {finding.text}; {finding.remedy}")
             began_at = utc_now()
 
             # This comes first, so that restic's own "latest" is the snapshot with the database.
@@ -127,24 +125,25 @@ async def back_up(
 
             show("checking the repository")
             await _check_repository(repository, database)
+            _print_result(snapshot, repository, site)
+
+            losses = await find_losses(source, snapshot, repository, snapshots, outdated)
+            problem = _report_problems(losses.problems, site)
             await record_backup(
                 database,
                 began_at,
                 repository.location_hash,
-                has_photos=source.has_photos,
+                has_photos=snapshot.has_photos,
+                problem=problem,
                 rival_snapshot=rival_name,
             )
-            _print_result(snapshot.summary, repository, site, source, copy_setting)
-            await _report_problems(site, snapshot.lost, database)
 
-            # An old snapshot may have the last copy of a lost original.
-            if keep_s is not None and all(each.has_copy for each in snapshot.lost):
-                show("removing old snapshots")
-                # An incomplete snapshot of the site must not make the whole ones expire.
-                hosts = [HOST] if site.error else [HOST, SITE_HOST]
-                await _remove_old_snapshots(repository, keep_s, hosts)
-    if site.error or snapshot.lost:
-        return 1
+            if keep_s is not None:
+                await _remove_old_snapshots(repository, keep_s, site, losses.kept_ids)
+            if problem:
+                return 1
+            for copy in outdated:  # only now, because it may have had an original's last copy
+                remove_copy(copy)
     if heartbeat_url:
         await send_heartbeat(heartbeat_url)
     return 0
@@ -173,27 +172,17 @@ async def fail_as_superseded(
     )
 
 
-async def _report_problems(
-    site: SiteBackup, lost: Sequence[LostOriginal], database: Database
-) -> None:
-    problems = []
+def _report_problems(problems: Sequence[str], site: SiteBackup) -> str | None:
+    """Print why the backup fails although it has made a snapshot, and return that text."""
     if site.error:
         show(site.error)
-        problems.append("it lacks some of the site's files")
-    if lost:
-        problem = (
-            f"the bucket has lost originals ({len(lost):,}); "
-            "bring them back with photo-pipeline recover --missing-files, and back up again"
-        )
-        show(f"error: {problem}")
-        problems.append(problem)
-    if not all(each.has_copy for each in lost):
-        show("If that command finds an original in no snapshot, delete its photo")
-    if problems:
-        await record_problem(database, ", and ".join(problems))
+        problems = [*problems, "it lacks some of the site's files"]
+    for problem in problems:
+        show(f"error: the snapshot was made, but {problem}")
+    return ", and ".join(problems) or None
 
 
-def _warnings(repository: Repository, folder: Path) -> Iterator[str]:
+def _warnings(repository: Repository, folder: Path, rival_name: str | None) -> Iterator[str]:
     """Yield the reasons why the backups of *folder* may not help after a loss."""
     if repository.folder and repository.folder.stat().st_dev == folder.stat().st_dev:
         yield (
@@ -204,15 +193,14 @@ def _warnings(repository: Repository, folder: Path) -> Iterator[str]:
         yield f"the environment overrides RESTIC_PASSWORD, so {BACKUP_FILE} may not open the backup"
     for name in unexpanded_variables(os.environ):
         yield f"{name} begins with $(, but no command is run: restic gets that text as it is"
+    if rival_name:
+        finding = rival_warning(rival_name)
+        yield f"{finding.text}; {finding.remedy}"
 
 
-def _print_result(
-    summary: BackupSummary,
-    repository: Repository,
-    site: SiteBackup,
-    source: SnapshotSource,
-    copy_setting: CopySetting,
-) -> None:
+def _print_result(snapshot: NewSnapshot, repository: Repository, site: SiteBackup) -> None:
+    """Print the result. To ``./photo-pipeline upgrade``, it shows that the database is saved."""
+    summary = snapshot.summary
     total = format_size(summary.total_bytes)
     added = format_size(summary.added_bytes)
     content = f"{counted(summary.files, 'file')}, {total}, of which {added} are new"
@@ -221,10 +209,8 @@ def _print_result(
         f"repository: {repository.name}",
         f"site: {site.description}",
     ]
-    if copy_setting.is_elsewhere:
+    if not snapshot.has_photos:
         lines.append(WITHOUT_PHOTOS)
-    elif not source.has_photos:
-        lines.append(f"{WITHOUT_PHOTOS}; {how_to_copy_bucket()}")
     print("\n".join(lines), flush=True)  # noqa: T201  # the result
 
 
@@ -239,9 +225,14 @@ async def _check_repository(repository: Repository, database: Database) -> None:
         ) from None
 
 
-async def _remove_old_snapshots(repository: Repository, keep_s: float, hosts: list[str]) -> None:
+async def _remove_old_snapshots(
+    repository: Repository, keep_s: float, site: SiteBackup, kept_ids: Collection[str]
+) -> None:
+    show("removing old snapshots")
+    # An incomplete snapshot of the site must not make the whole ones expire.
+    hosts = [HOST] if site.error else [HOST, SITE_HOST]
     try:
-        await repository.forget(keep_s, hosts)
+        await repository.forget(keep_s, hosts, kept_ids)
     except BackupError as error:
         raise BackupError(
             f"{error.message}\nThe new snapshot is complete, but old snapshots or their data "

@@ -1,22 +1,24 @@
 """Make the snapshot of the database and the photos."""
 
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
-from dataclasses import dataclass
+import asyncio
+import shutil
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, cast
 
-from photo_pipeline.errors import BackupError
+from photo_pipeline.errors import BackupError, StorageFullError
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings
 from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.identity.generation import Generation
 from photo_pipeline.storage.identity.purpose import PHOTOS
+from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.installation.backups import data_bytes
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.text.plurals import counted
-from photo_pipeline.tools.backup.bucket_copy import BucketCopy, LostOriginal
+from photo_pipeline.tools.backup.bucket_copy import BucketCopy, CopyResult
+from photo_pipeline.tools.backup.copy_folder import CopySetting
 from photo_pipeline.tools.backup.database_dump import dump_database
 from photo_pipeline.tools.backup.folder import (
     DUMP,
@@ -34,63 +36,63 @@ if TYPE_CHECKING:  # it needs the extra s3
     from photo_pipeline.storage.s3.blobs import S3Blobs
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class NewSnapshot:
-    """What restic has stored, and the originals that the bucket has lost."""
+    """What restic has stored, and what it lacks."""
 
     summary: BackupSummary
-    lost: Sequence[LostOriginal]
+    has_photos: bool
+    unreadable: set[str]  # the keys of files and folders
+    copy: Path | None = None  # the bucket's copy, if restic has read one
+    copy_problem: str | None = None  # why the snapshot lacks the bucket's photos, against the plan
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SnapshotSource:
-    """A site's data. *copy* is the folder for the copy of its bucket, if the backup keeps one."""
+    """A site's data."""
 
     settings: Settings
     database: Database
     storage_id: str
-    copy: Path | None
+    copy_setting: CopySetting
     mongodump: Path
 
-    @property
-    def has_photos(self) -> bool:
-        return bool(self.copy or local_folder(self.settings.store.storage_url))
-
     async def back_up(self, repository: Repository, generation: Generation) -> NewSnapshot:
-        """Make a snapshot. The caller has locked the working folder."""
-        with self._folder() as folder:
-            show("dumping the database")
-            require_space(folder, await data_bytes(self.database), "the dump of the database")
-            (folder / DUMP).touch(mode=0o600)
-            await dump_database(self.mongodump, self.settings.store.mongo_url, folder / DUMP)
+        """Make a snapshot. The caller has locked the working folder.
 
-            lost = await self._update_copy(self.copy) if self.copy else ()
+        The dump is made there, so that it can be saved even if the bucket's copy has no room.
+        """
+        url = self.settings.store.storage_url
+        folder = working_folder(url)
+        show("dumping the database")
+        require_space(folder, await data_bytes(self.database), "the dump of the database")
+        (folder / DUMP).touch(mode=0o600)
+        await dump_database(self.mongodump, self.settings.store.mongo_url, folder / DUMP)
 
-            show("copying the dump and the photos" if self.has_photos else "copying the dump")
-            if self.has_photos:
-                create_takedowns_folder(folder)
-            summary = await repository.back_up(
-                folder,
-                excluded=(*NOT_BACKED_UP, NOT_RESTORED),
-                database=self.database.name,
-                storage_id=self.storage_id,
-                has_photos=self.has_photos,
-                generation=generation,
-            )
-            (folder / DUMP).unlink()
-        return NewSnapshot(summary, lost)
+        copy_problem = self.copy_setting.problem
+        if copy := self.copy_setting.copy_of(self.storage_id):
+            try:
+                return await self._store_copy(copy, folder / DUMP, repository, generation)
+            except StorageFullError as error:
+                copy_problem = error.message
+        has_photos = local_folder(url) is not None
+        snapshot = await self._store(folder, repository, generation, has_photos=has_photos)
+        return replace(snapshot, copy_problem=copy_problem)
 
-    @contextmanager
-    def _folder(self) -> Iterator[Path]:
-        """Yield the folder that restic reads."""
-        if self.copy is None:
-            yield working_folder(self.settings.store.storage_url)
-            return
-        self.copy.mkdir(mode=0o700, exist_ok=True)
-        with only_command(self.copy):  # a backup with another TMPDIR does not see the first lock
-            yield self.copy
+    async def _store_copy(
+        self, copy: Path, dump: Path, repository: Repository, generation: Generation
+    ) -> NewSnapshot:
+        """Make a snapshot of the bucket's *copy* and the *dump*, or raise StorageFullError."""
+        with os_errors(f"the bucket's copy in {copy}"):
+            await asyncio.to_thread(copy.mkdir, mode=0o700, exist_ok=True)
+        with only_command(copy):  # a backup with another TMPDIR does not see the first lock
+            result = await self._update_copy(copy, dump)
+            with os_errors(f"the dump in {copy}"):
+                await asyncio.to_thread(shutil.move, dump, copy / DUMP)
+            snapshot = await self._store(copy, repository, generation, has_photos=True)
+        return replace(snapshot, copy=copy, unreadable=snapshot.unreadable | result.unreadable)
 
-    async def _update_copy(self, folder: Path) -> Sequence[LostOriginal]:
+    async def _update_copy(self, folder: Path, dump: Path) -> CopyResult:
         show(f"updating the bucket's copy in {folder}")
         url = self.settings.store.storage_url
         copy = BucketCopy(
@@ -100,19 +102,36 @@ class SnapshotSource:
             storage_id=self.storage_id,
             reserve_bytes=self.settings.http.storage_reserve_bytes,
         )
-        result = await copy.update()
+        result = await copy.update(dump)
         await verified_storage_id(url, self.database)  # a restore may have begun
         fetched = counted(result.fetched_files, "file")
         show(f"  fetched {fetched}, {format_size(result.fetched_bytes)}")
-        for photo_id, key, has_copy in result.lost_originals:
-            kept = "this snapshot has it" if has_copy else "this snapshot lacks it too"
-            show(f"{photo_id}: the bucket has lost {key}; {kept}")
-        if result.other_lost_files and not result.lost_originals:
+        if result.lost_renditions:
             show(
                 f"warning: the bucket has lost files other than originals "
-                f"({result.other_lost_files:,}); run photo-pipeline recover --missing-files"
+                f"({len(result.lost_renditions):,}); run photo-pipeline recover --missing-files"
             )
-        return result.lost_originals
+        return result
+
+    async def _store(
+        self, folder: Path, repository: Repository, generation: Generation, *, has_photos: bool
+    ) -> NewSnapshot:
+        show("copying the dump and the photos" if has_photos else "copying the dump")
+        if has_photos:
+            create_takedowns_folder(folder)
+        summary = await repository.back_up(
+            folder,
+            excluded=(*NOT_BACKED_UP, NOT_RESTORED),
+            database=self.database.name,
+            storage_id=self.storage_id,
+            has_photos=has_photos,
+            generation=generation,
+        )
+        (folder / DUMP).unlink()
+        unreadable = {path.relative_to(folder).as_posix() for path in summary.unreadable}
+        if DUMP in unreadable:
+            raise BackupError(f"the backup is incomplete: restic cannot read {folder / DUMP}")
+        return NewSnapshot(summary=summary, has_photos=has_photos, unreadable=unreadable)
 
 
 async def verified_storage_id(url: str, database: Database) -> str:

@@ -61,6 +61,12 @@ async def download(
             shutil.rmtree(staging, ignore_errors=True)
 
 
+def keys_in(staging: Path) -> list[str]:
+    """Return the keys of the files in a folder of ``download``."""
+    paths = filter(Path.is_file, staging.rglob("*"))
+    return sorted(path.relative_to(staging).as_posix() for path in paths)
+
+
 async def _batches(
     files: AsyncIterable[SnapshotFile], max_bytes: int
 ) -> AsyncIterator[list[SnapshotFile]]:

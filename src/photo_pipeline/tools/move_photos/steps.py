@@ -22,7 +22,6 @@ from photo_pipeline.errors import BackupError, BlobUnavailableError, MoveError
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings, read_settings
 from photo_pipeline.settings.environment import with_storage_key
-from photo_pipeline.settings.restic import BACKUP_PHOTOS
 from photo_pipeline.settings.s3_url import S3Url
 from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.blobs import IDENTITIES, UPLOAD_PARTS
@@ -34,9 +33,8 @@ from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.backups import latest_backup
 from photo_pipeline.storage.s3.connection import S3Folder
 from photo_pipeline.tools.backup.folder import DUMP, LOCK, NOT_BACKED_UP, only_command
-from photo_pipeline.tools.backup.programs import format_size, show
+from photo_pipeline.tools.backup.programs import show
 from photo_pipeline.tools.backup.repository import Repository
-from photo_pipeline.tools.check.backups import how_to_copy_bucket
 from photo_pipeline.tools.check.storages import remedy_for
 from photo_pipeline.tools.move_photos import rclone
 from photo_pipeline.tools.move_photos.progress import PROGRESS_FILE, MoveProgress
@@ -149,7 +147,6 @@ async def clear(move: Move) -> None:
     moved = move.volume / MOVED
     if progress is None or not moved.exists():
         return
-    photo_bytes = _bytes_in(moved)
     if not await _has_snapshot(progress):
         show(f"warning: no backup has the old files, so they stay in the volume's folder {MOVED}")
     elif await _is_bucket_complete(move):  # again, because a repeated command may come much later
@@ -161,9 +158,6 @@ async def clear(move: Move) -> None:
             f"folder {MOVED}; repair what photo-pipeline verify --quick finds"
         )
     (move.volume / PROGRESS_FILE).unlink()
-    if not os.environ.get(BACKUP_PHOTOS):
-        disk = f"about {format_size(photo_bytes)} of disk"
-        show(f"warning: from now on, the backups have no photos; {how_to_copy_bucket(disk)}")
 
 
 STEPS: Final = {"copy": copy, "finish": finish, "retire": retire, "clear": clear}
@@ -193,11 +187,6 @@ async def _has_snapshot(progress: MoveProgress) -> bool:
         return False
     snapshots = await Repository.from_environment().snapshots()
     return any(each.has_photos and each.time > progress.verified_at for each in snapshots)
-
-
-def _bytes_in(folder: Path) -> int:
-    paths = (Path(parent, name) for parent, _, names in os.walk(folder) for name in names)
-    return sum(path.lstat().st_size for path in paths)
 
 
 def _empty(folder: Path) -> None:

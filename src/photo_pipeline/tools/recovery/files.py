@@ -2,7 +2,7 @@
 
 import asyncio
 import hashlib
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Collection
 from contextlib import aclosing
 from dataclasses import asdict, dataclass, field
 
@@ -50,13 +50,15 @@ class ReplacedFiles:
     lost: list[Photo] = field(default_factory=list)
 
 
-async def replace_files(photos: Photos, blobs: Blobs, archive: Blobs | None) -> ReplacedFiles:
+async def replace_files(
+    photos: Photos, blobs: Blobs, archive: Blobs | None, damaged: Collection[str] = ()
+) -> ReplacedFiles:
     """Copy missing originals, and start runs for missing renditions; ``reconcile`` queues them.
 
-    The run of a photo in the trash waits for its restore.
+    The keys in *damaged* count as missing. The run of a photo in the trash waits for its restore.
     """
     replaced = ReplacedFiles()
-    async for photo, missing_keys in incomplete_photos(photos, blobs):
+    async for photo, missing_keys in incomplete_photos(photos, blobs, damaged):
         if not is_unchanged(photo, await photos.get(photo.id)):
             continue  # deleted or processed again meanwhile, so its old files are gone
         if photo.original in missing_keys:
@@ -113,21 +115,30 @@ async def _run_again(photo: Photo, blobs: Blobs) -> Change:
     return run_edited(photo, edited_photo, preset=preset, pipeline=pipeline, at=at)
 
 
-async def incomplete_photos(photos: Photos, blobs: Blobs) -> AsyncIterator[tuple[Photo, set[str]]]:
-    """Yield each photo whose files are missing or have the wrong size, with their keys.
+async def incomplete_photos(
+    photos: Photos, blobs: Blobs, damaged: Collection[str] = ()
+) -> AsyncIterator[tuple[Photo, set[str]]]:
+    """Yield each photo whose files are missing, *damaged* or of the wrong size, with their keys.
 
     This includes the trash and preserved photos.
     """
     async for page in all_photos(photos):
-        keys_per_photo = await asyncio.gather(*(_incomplete_keys(photo, blobs) for photo in page))
+        keys_per_photo = await asyncio.gather(
+            *(_incomplete_keys(photo, blobs, damaged) for photo in page)
+        )
         for photo, keys in zip(page, keys_per_photo, strict=True):
             if keys:
                 yield photo, keys
 
 
-async def _incomplete_keys(photo: Photo, blobs: Blobs) -> set[str]:
+async def _incomplete_keys(photo: Photo, blobs: Blobs, damaged: Collection[str]) -> set[str]:
     expected = with_files(photo)
-    return set(await incomplete_files(expected, blobs)) if expected else set()
+    if expected is None:
+        return set()
+    keys = set(await incomplete_files(expected, blobs))
+    if expected.original in damaged:
+        keys.add(expected.original)
+    return keys
 
 
 async def _copy_original(photo: Photo, archive: Blobs, blobs: Blobs) -> bool:

@@ -15,6 +15,7 @@ from photo_pipeline.detectors.inference.classifier_files import OPEN_NSFW
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.removal.takedowns import TakedownKind
+from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.extensions import stage_names
 from photo_pipeline.roles.resources import mongo_stores
@@ -102,13 +103,19 @@ def _advice(report: VerificationReport, database: str, others: Sequence[str]) ->
         )
     elif report.unknown:
         yield "run photo-pipeline recover to restore what is missing"
-    elif any(each.what == "missing_blob" for each in report.violations):
+    elif any(map(_is_lost_file, report.violations)):
         yield (
-            "run photo-pipeline recover to restore what is missing, with --missing-files if the "
-            "backup has photos; to give up a deleted photo, run photo-pipeline empty-trash --id ID"
+            "run photo-pipeline recover to restore what is missing or damaged, with "
+            "--missing-files if you have a backup; to give up a deleted photo, run photo-pipeline "
+            "empty-trash --id ID"
         )
     if not report.photos and not report.violations:
         yield "nothing was checked: there are no finished photos"
+
+
+def _is_lost_file(violation: Violation) -> bool:
+    is_damaged_original = violation.rendition == ORIGINAL and violation.what in ("bytes", "sha256")
+    return is_damaged_original or violation.what == "missing_blob"
 
 
 async def _check_takedowns(missing: MissingTakedowns, photo_id: str | None) -> list[Violation]:

@@ -25,7 +25,7 @@ _RESTORE_ID: Final = "restore"
 
 @dataclass(frozen=True, slots=True)
 class LatestBackup:
-    """When the latest successful backup began, and the hashes of all repositories so far."""
+    """When the latest backup with a snapshot began, and the hashes of all repositories so far."""
 
     at: datetime
     repositories: Sequence[str]
@@ -45,7 +45,7 @@ class LatestBackup:
         text = f"the latest backup is from {self.at:%F %H:%M} UTC"
         if self.problem:
             text += f", but {self.problem}"
-        if not self.has_photos:
+        elif not self.has_photos:
             text += f"; {WITHOUT_PHOTOS}"
         return text
 
@@ -55,8 +55,7 @@ class BucketCopies:
     """The copies of the bucket that the latest backup has found. No role can see their folders."""
 
     current: str | None = None
-    outdated: Sequence[str] = ()  # no backup updates these folders, so no erasure reaches them
-    is_elsewhere: bool = False  # the operator copies the bucket
+    outdated: Sequence[str] = ()  # the next backup that succeeds removes these folders
 
 
 async def latest_backup(database: Database) -> LatestBackup | None:
@@ -78,9 +77,15 @@ async def record_backup(
     repository_hash: str,
     *,
     has_photos: bool = True,
+    problem: str | None = None,
     rival_snapshot: str | None = None,
 ) -> None:
-    fields = {"at": at, "has_photos": has_photos, "problem": None, "rival_snapshot": rival_snapshot}
+    fields = {
+        "at": at,
+        "has_photos": has_photos,
+        "problem": problem,
+        "rival_snapshot": rival_snapshot,
+    }
     update = {"$set": fields, "$addToSet": {"repositories": repository_hash}}
     await upsert(database["installation"], _ID, update)
 
@@ -95,9 +100,7 @@ async def bucket_copies(database: Database) -> BucketCopies:
     found = await find_one(database["installation"], {"_id": _COPIES_ID})
     if found is None:
         return BucketCopies()
-    return BucketCopies(
-        current=found["current"], outdated=found["outdated"], is_elsewhere=found["is_elsewhere"]
-    )
+    return BucketCopies(current=found["current"], outdated=found["outdated"])
 
 
 async def record_bucket_copies(database: Database, copies: BucketCopies) -> None:

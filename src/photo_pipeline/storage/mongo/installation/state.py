@@ -72,17 +72,6 @@ class MongoStorageRecords:
         return await self.find()
 
 
-async def archives_in_use(database: Database) -> list[str]:
-    """Return the URLs of the archives whose records a role has renewed recently."""
-    recent = {
-        "_id": {"$ne": PHOTO_STORAGE},
-        "storage": {"$exists": True},
-        "used_at": {"$gt": utc_now() - RECENT},
-    }
-    with mongo_errors():
-        return [record["url"] async for record in database["installation"].find(recent)]
-
-
 class MongoHeartbeats:
     """The time that a role has last written into the id file of the photo storage.
 
