@@ -137,7 +137,7 @@ def test_a_preset_with_a_gate_is_refused_without_the_detector(
     monkeypatch.setattr("photo_pipeline.detectors.inference.model_files.find_spec", lambda _: None)
     with pytest.raises(DetectionUnavailableError, match=r"unsafe: .*pip install"):
         plans.usable(gated)
-    off = presets().named("gated")
+    off = presets(gate="off").named("gated")
     assert plans.usable(off) is off
 
 
