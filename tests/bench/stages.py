@@ -25,7 +25,7 @@ from bench import certifying, rivals
 from bench.likeness import psnr, ssim
 from bench.nsfw_model import write_nsfw_model
 from bench.photos import SETS, make_photos
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.stage import ORIGINAL, Attribution, Subject
 from photo_pipeline.stages import load
 from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.models import change_model_settings
@@ -33,7 +33,7 @@ from support.models import change_model_settings
 PHOTOS: Final = {"S": 12, "M": 6, "L": 4}
 ROUNDS: Final = 5
 COMPARED: Final = 3  # photos per set that are compared with plain Pillow's
-CREDIT: Final = {"year": "2027", "creator": "Mary Anning"}  # for the default watermark
+SUBJECT: Final = Subject(attribution=Attribution(year="2027", creator="Mary Anning"))
 
 Renditions = Mapping[str, bytes]
 
@@ -41,7 +41,7 @@ Renditions = Mapping[str, bytes]
 def run_stage(name: str, known: Renditions, **preset: Any) -> dict[str, bytes]:
     """Run the stage *name* and return its pictures; *preset* overrides the default parameters."""
     stage = load(name)
-    parameters = stage.parameters(**preset)
+    parameters = stage.for_photo(stage.parameters(**preset), SUBJECT)
     inputs = {wanted: known[wanted] for wanted in stage.reads(parameters)}
     return {p.name: p.data for p in stage.transform(inputs, parameters).pictures}
 
@@ -57,7 +57,7 @@ def measure(photos: list[bytes], hdr_photos: list[bytes], rounds: int) -> dict[s
         "resize": lambda i: run_stage("resize", {ORIGINAL: photos[i]}),
         "watermark: plain Pillow": lambda i: rivals.plain_watermark(made[i], logo),
         "watermark: decode and encode": lambda i: rivals.recoded(made[i]),
-        "watermark": lambda i: run_stage("watermark", made[i], placeholder_values=CREDIT),
+        "watermark": lambda i: run_stage("watermark", made[i]),
         "detect: plain Pillow": lambda i: rivals.plain_detect(made[i]["640"]),
         "detect": lambda i: run_stage("detect", made[i], detectors=()),
         "detect: and its models": lambda i: run_stage("detect", made[i]),
