@@ -70,7 +70,7 @@ PRESETS = {
     "lax": PLAIN | {"gate": "hold", "detect": RULE | {"rule_thresholds": {"knife": 0.9}}},
     "checked": PLAIN | {"gate": "hold", "detect": DETECTION | {"review_words": ["pills"]}},
     "blurred": PLAIN | {"detect": DETECTION | {"blur_faces": [str(SIDE)]}},
-    "proof": PLAIN | {"watermark": {"renditions": [str(SIDE)], "unmarked": "withheld"}},
+    "proof": PLAIN | {"watermark": {"text": "PROOF"}},
 }
 SETTINGS = {"PHOTO_SIGNING_SECRETS": "s" * 32, "PHOTO_TRASH_S": "1d"}
 
@@ -289,8 +289,9 @@ class RestrictedSite:
         names = {file.stem for file in files if file.suffix != ".json"}
         pictures = {}
         for name in sorted(names):
-            async with self.key.http.get(f"{self.key.url}/photos/{subject.id}/{name}") as response:
-                if response.ok:
+            url = f"{self.key.url}/photos/{subject.id}/{name}"
+            async with self.key.http.get(url, allow_redirects=False) as response:
+                if response.status == 200:
                     pictures[name] = await response.read()
         return pictures
 

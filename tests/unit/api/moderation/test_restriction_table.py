@@ -283,7 +283,7 @@ FIELDS = {
     ),
     PhotoEdit: ("crop cover", "flip rotate"),
     Preset: (
-        "gate serve withheld withheld_stages reserved reserved_stages",
+        "gate serve withheld withheld_stages reserved reserved_stages visitor_renditions",
         "name description stages left_out on_demand",
     ),
     DetectParameters: (
@@ -292,7 +292,7 @@ FIELDS = {
         review_stages blur_faces blur_plates blur_score unblurred""",
         """rendition detectors min_label min_group min_face min_object colours blur_encoding min_tag
         extra_tags rule_detail read_text stage_flags phrase_vectors edit drawn_logo watermark_texts
-        wide_gamut""",
+        wide_gamut source_qualities""",
     ),
     OwnerBody: ("max_per_day", "name logo max_photos max_bytes"),
     Edits: (
