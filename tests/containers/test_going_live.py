@@ -38,7 +38,7 @@ INSTALL, LOCAL, GO_PUBLIC, LOOK, UP, OTHER_COMMANDS, REHEARSE, RESTORE, PUBLISH 
 (IMPORT,) = re.findall(r".* submit .*", OTHER_COMMANDS)
 (FILL_ARCHIVE,) = re.findall(r"`(\S+ archive --missing)`", page("operations/containers"))
 
-_, REPOSITORY, PUBLIC = blocks("ini", PAGE)
+REPOSITORY, PUBLIC = blocks("ini", PAGE)
 (RESTORE_VOLUMES,) = re.findall(r"`(\S+ recover --from-backup latest)`", PAGE)
 
 HOST = "photos.localhost"  # Caddy asks no public authority for this name's certificate
