@@ -76,6 +76,7 @@ async def test_token_searches_corrects_and_edits_only_its_photos(
         corrected = await ada.json(f"{path}/upload", "PATCH", json={"creator": "A. L."})
         assert (corrected["changed"], corrected["renditions_outdated"]) == (["creator"], True)
         assert await grace.status(f"{path}/upload", "PATCH", json={"creator": "G."}) == 404
+        assert (await _done(ada, portrait))["facts"]["watermark"]["text"] == "© A. L."
 
         await ada.json(path, "PATCH", json={"edit": {"crop": [0, 0, 1, 0.75]}})
         edited = await _done(ada, portrait)

@@ -80,7 +80,6 @@ async def test_token_opens_its_owners_gallery(
         await page.keyboard.press("Enter")
         await expect(page.get_by_text("Saved", exact=True)).to_be_visible()
         await expect(page.get_by_label("Creator")).not_to_be_editable()  # the token fixes it
-        await expect(page.get_by_text("only when the photo is reprocessed")).to_be_visible()
         await expect(page.locator(".toolbar div > :visible")).to_have_text(
             ["Edit", "Replace", "Copy as HTML", "Cover", "Original", "Delete"]
         )

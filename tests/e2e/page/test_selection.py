@@ -71,7 +71,7 @@ async def test_keywords_are_added_and_credits_set_on_a_phone(open_page: Open) ->
         await page.get_by_role("checkbox", name="Select Today").check()
         await page.get_by_role("button", name="More").tap()
         await page.get_by_role("dialog").get_by_role("button", name="Tag and credit").tap()
-        await expect(page.get_by_role("dialog")).to_contain_text("when the photo is reprocessed")
+        await expect(page.get_by_role("dialog")).to_contain_text("Empty fields change nothing")
         await page.get_by_label("Add keywords").fill("sea, harbour")
         await page.get_by_label("Creator").fill("Ada")
         await page.get_by_role("button", name="Save").tap()

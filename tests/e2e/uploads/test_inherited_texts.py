@@ -132,11 +132,14 @@ async def test_new_file_and_edits_override_the_inherited_texts(url: str) -> None
 
     cleared = dict.fromkeys(("alt_text", "caption", "keywords", "copyright", "usage_terms"))
     await client.update(id_, **cleared, credit="Harbour Pictures", folder="Iceland/day 1")
+    fields = PUBLISHED | own | {"credit": "Harbour Pictures"}
+    remaining = {name: text for name, text in fields.items() if name not in cleared}
+    await client.wait(id_)
+    await assert_published(client, id_, remaining)
     photo = await replaced(client, id_, picture(3))
     assert (photo.alt_text, photo.caption, photo.copyright) == (None, None, None)
     assert photo.details == {"credit": "Harbour Pictures"}
-    fields = PUBLISHED | own | {"credit": "Harbour Pictures"}
-    await assert_published(client, id_, {k: v for k, v in fields.items() if k not in cleared})
+    await assert_published(client, id_, remaining)
     searches = ({"q": "fog"}, {"q": "northlight"}, {"q": "harbour"}, {"folder": "Iceland"})
     assert [len((await client.search(**terms)).items) for terms in searches] == [0, 0, 1, 1]
 

@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import AsyncIterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -16,11 +16,14 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.client import Client
 from photo_pipeline.domain.document import StatusDocument
+from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.stage import Subject
 from photo_pipeline.domain.status import EventType, PhotoStatus
 from photo_pipeline.tools.submit.command import submit
 from support.api import PHOTO, api_over
 from support.fakes.stores import FakeSessions
-from support.pipeline import World
+from support.pipeline import STAGES, Tiny, World
 
 SCOPES = {"all": [*Scope], "read": [Scope.UPLOAD, Scope.READ], "upload": [Scope.UPLOAD]}
 KEYS = {name: make_key() for name in SCOPES}
@@ -64,14 +67,19 @@ class Library:
         return await self.client.status(summary.id)
 
 
+def _with_copyright(_: Tiny, subject: Subject) -> Tiny:
+    return Tiny(suffix=subject.texts.get("copyright", ""))
+
+
 @pytest.fixture
 async def library(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> AsyncIterator[Library]:
     (folder := tmp_path / "library").mkdir()
     (folder / "a.jpg").write_bytes(PHOTO)
     lines = "\n".join(key_line(name, scopes, KEYS[name]) for name, scopes in SCOPES.items())
-    world = World(mongodb=True)
+    stages = {**STAGES, "first": replace(STAGES["first"], for_photo=_with_copyright)}
+    world = World(mongodb=True, stages=stages)
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(lines)))
-    app = api_over(world, access=access)
+    app = api_over(world, access=access, plans=Plans(make_presets({}, stages), stages))
 
     @web.middleware
     async def process_first(request: web.Request, handler: Handler) -> web.StreamResponse:

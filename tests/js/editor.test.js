@@ -1,0 +1,14 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { draftOf, requestOf, restored, rotated } from "#page/views/photo/editor/geometry.js";
+
+const CROPPED = draftOf({ edit: { crop: [0, 0, 0.5, 1] }, focal_point: null });
+
+test("a rotation sends the turned crop", () => {
+  assert.deepEqual(requestOf(rotated(CROPPED, 1)).edit, { flip: false, rotate: 90, crop: [0, 0, 1, 0.5] });
+});
+
+test("the whole picture is sent as null, because a missing crop would stay", () => {
+  assert.deepEqual(requestOf(restored(CROPPED)).edit, { flip: false, rotate: 0, crop: null });
+});
