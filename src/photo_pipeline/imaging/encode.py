@@ -78,7 +78,7 @@ def like(source: bytes, encoding: Encoding, quality: SourceQuality | None = None
     and progressive mode of a JPEG, losslessness of a WebP, or the palette of a PNG.
     """
     source_format = sniff(source[:HEAD_BYTES])
-    if source_format is None or source_format not in WRITTEN:
+    if source_format not in WRITTEN:
         return encoding
     format_ = source_format if encoding.format == AUTO else encoding.format
     settings: dict[str, Any] = {}

@@ -36,7 +36,7 @@ def default_to_watermark(pictures: Sequence[str], earlier: StoredStages) -> tupl
     first = USUAL_RENDITIONS if has_usual else renditions[: len(USUAL_RENDITIONS)]
     tables = earlier.get("resize", {}).get("renditions", ())
     animations = {table["name"] for table in tables if table["animation"] == "all"}
-    sides = _longest_sides(earlier)
+    sides = longest_sides(earlier)
     large = [
         name
         for name in sorted(sides, key=sides.__getitem__, reverse=True)
@@ -57,8 +57,8 @@ def visitor_renditions(
     """
     if unmarked_access(stages) != REDIRECTED:
         return ()
-    sides = _longest_sides(stages)
-    watermarked = set()
+    sides = longest_sides(stages)
+    watermarked: set[str] = set()
     for stage, copy, sources in _copies(stages, installed):
         sides[copy] = max((sides.get(name, inf) for name in sources), default=0)
         if stage == "watermark" or watermarked.issuperset(sources):
@@ -67,7 +67,7 @@ def visitor_renditions(
     return tuple(name for name, side in sides.items() if name in watermarked or side < limit)
 
 
-def _longest_sides(stages: StoredStages) -> dict[str, float]:
+def longest_sides(stages: StoredStages) -> dict[str, float]:
     """Return the longest side that the preset names for each rendition of ``resize``."""
     all_bounds = rendition_bounds(stages)
     return {name: max(filter(isfinite, bounds)) for name, bounds in all_bounds.items()}

@@ -6,9 +6,12 @@ ignores. ``tests/unit/domain/presets/test_parameter_lists.py`` gives every param
 
 from collections.abc import Iterator
 from enum import Flag, auto
+from math import inf
 from typing import Final
 
 from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.domain.presets.clean_renditions import longest_sides
+from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.metadata import with_implied
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.presets.stored import (
@@ -22,6 +25,7 @@ from photo_pipeline.domain.presets.stored import (
     rendition_names,
     renditions_to_blur,
     substitute_bounds,
+    watermarked_sources,
 )
 from photo_pipeline.domain.presets.visibility import (
     WATERMARKED_AND_BLURRED,
@@ -105,10 +109,21 @@ def _redirects_more(first: Preset, second: Preset) -> bool:
     has_restricted_copies = not to_blur.issubset(first.visitor_renditions or ())
     if has_restricted_copies and not to_blur.issuperset(renditions_to_blur(second.stages)):
         return True
-    in_both = rendition_names(first.stages) & rendition_names(second.stages)
+    own_sides = longest_sides(first.stages)
+    watermarked = watermarked_sources(first.stages)
+    limit = min((own_sides.get(name, inf) for name in watermarked), default=inf)
+    # An old rendition is served until a run replaces it, so its own size counts too.
     return any(
-        first.restriction(name, "resize") > second.restriction(name, "resize") for name in in_both
+        max(side, own_sides.get(name, 0)) >= limit and _serves_clean(second, name)
+        for name, side in longest_sides(second.stages).items()
     )
+
+
+def _serves_clean(preset: Preset, rendition: str) -> bool:
+    """Return whether the stages of *preset* leave *rendition*, or its blurred copy, public."""
+    if rendition in renditions_to_blur(preset.stages):
+        return not preset.restriction(blurred_name(rendition), "detect")
+    return not preset.restriction(rendition, "resize")
 
 
 def _stage_of(picture: str, preset: Preset) -> str | None:

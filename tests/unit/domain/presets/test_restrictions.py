@@ -57,7 +57,8 @@ def test_edit_that_cannot_get_both_the_watermark_and_a_new_blur_needs_signed_url
 
 def test_other_changes_wait_for_reprocessing() -> None:
     own = preset({"gate": "hold"})
-    assert preset_for_owner(own, preset({"gate": "hold", "resize": {"sizes": [99]}})) is own
+    current = preset({"gate": "hold", "resize": {"sizes": [2048, 1280, 99]}})
+    assert preset_for_owner(own, current) is own
 
 
 def test_new_rule_of_a_gate_applies() -> None:
