@@ -16,7 +16,7 @@ MAX_ERRORS: Final = 24
 MAX_NAMES: Final = 10  # file names to print for an error that several files share
 
 _UNCHECKED_STEP: Final = (
-    "Nothing holds unchecked photos. For the remedy, run `photo-pipeline check`."
+    "No gate holds these photos. `photo-pipeline check` names the remedy."
 )
 
 
