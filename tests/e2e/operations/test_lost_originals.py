@@ -28,11 +28,8 @@ KEPT_DAYS = 14
 
 
 @pytest.fixture(params=["folder", pytest.param("s3", marks=pytest.mark.long)])
-async def server(
-    servers: EmbeddedServers, tmp_path: Path, request: pytest.FixtureRequest
-) -> Server:
+def server(servers: EmbeddedServers, tmp_path: Path, request: pytest.FixtureRequest) -> Server:
     server = Server.new(servers, tmp_path / "server", tmp_path / "repository")
-    await server.create_cheap_repository()
     if request.param == "folder":
         return server
     return server.with_photos_in(request.getfixturevalue("s3"), uuid4().hex)
@@ -40,6 +37,7 @@ async def server(
 
 @pytest.fixture
 async def photos(server: Server) -> AsyncIterator[Library]:
+    await server.create_cheap_repository()
     async with Fleet(server.space) as fleet, http_session() as http:
         yield Library(Caller(http, (await fleet.start_api(ROLES)).url, OPERATOR), {})
 

@@ -72,7 +72,8 @@ class SnapshotSource:
         copy_problem = self.copy_setting.problem
         if copy := self.copy_setting.copy_of(self.storage_id):
             try:
-                return await self._store_copy(copy, folder / DUMP, repository, generation)
+                with os_errors(f"the bucket's copy in {copy}"):
+                    return await self._store_copy(copy, folder / DUMP, repository, generation)
             except StorageFullError as error:
                 copy_problem = error.message
         has_photos = local_folder(url) is not None
@@ -82,13 +83,11 @@ class SnapshotSource:
     async def _store_copy(
         self, copy: Path, dump: Path, repository: Repository, generation: Generation
     ) -> NewSnapshot:
-        """Make a snapshot of the bucket's *copy* and the *dump*, or raise StorageFullError."""
-        with os_errors(f"the bucket's copy in {copy}"):
-            await asyncio.to_thread(copy.mkdir, mode=0o700, exist_ok=True)
+        """Make a snapshot of the bucket's *copy*, and move the *dump* there for it."""
+        await asyncio.to_thread(copy.mkdir, mode=0o700, exist_ok=True)
         with only_command(copy):  # a backup with another TMPDIR does not see the first lock
             result = await self._update_copy(copy, dump)
-            with os_errors(f"the dump in {copy}"):
-                await asyncio.to_thread(shutil.move, dump, copy / DUMP)
+            await asyncio.to_thread(shutil.move, dump, copy / DUMP)
             snapshot = await self._store(copy, repository, generation, has_photos=True)
         return replace(snapshot, copy=copy, unreadable=snapshot.unreadable | result.unreadable)
 
