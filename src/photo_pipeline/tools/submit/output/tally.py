@@ -15,9 +15,7 @@ MAX_ROWS: Final = 24  # a screenful; more photos are only counted, and JSON list
 MAX_ERRORS: Final = 24
 MAX_NAMES: Final = 10  # file names to print for an error that several files share
 
-_UNCHECKED_STEP: Final = (
-    "No gate holds these photos. `photo-pipeline check` names the remedy."
-)
+_UNCHECKED_STEP: Final = "No gate holds these photos. `photo-pipeline check` names the remedy."
 
 
 @dataclass(slots=True)
