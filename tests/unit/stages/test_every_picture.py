@@ -9,10 +9,12 @@ import numpy as np
 import pytest
 from PIL import Image, ImageDraw, ImageFont
 
+from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.stage import Output
 from photo_pipeline.imaging import graphics
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.graphics import is_graphic
+from photo_pipeline.stages import load_all
 from photo_pipeline.stages.resize import ResizeParameters, resize
 from photo_pipeline.stages.watermark import WatermarkParameters, check, watermark
 from support.paths import SAMPLES
@@ -22,6 +24,7 @@ pytestmark = pytest.mark.slow
 
 
 PRESETS = tomllib.loads(files("photo_pipeline").joinpath("presets.toml").read_text())
+CREDIT = {"placeholder_values": {"year": "2021", "creator": "Mary Anning"}}
 
 
 def text(size: tuple[int, int], *colours: str) -> Image.Image:
@@ -124,7 +127,8 @@ def test_a_long_picture_stays_legible(size: tuple[int, int]) -> None:
     output = renditions(long_text(size), sizes=[2048, 640])
     assert [min(picture.width, picture.height) for picture in output.pictures] == [512, 160]
     pictures = {picture.name: picture.data for picture in output.pictures}
-    marks = watermark(pictures, WatermarkParameters(renditions=("2048", "640"))).facts["marks"]
+    parameters = WatermarkParameters(renditions=("2048", "640"), **CREDIT)
+    marks = watermark(pictures, parameters).facts["marks"]
     for picture in output.pictures:
         _, _, width, height = marks[picture.name]["box"]
         assert 10 <= height * picture.height <= 0.25 * min(picture.width, picture.height)
@@ -133,18 +137,20 @@ def test_a_long_picture_stays_legible(size: tuple[int, int]) -> None:
 
 def test_illegible_watermark_is_omitted() -> None:
     icon = {"x": save(Image.new("RGB", (32, 32), "red"))}
-    output = watermark(icon, WatermarkParameters(renditions=("x",)))
+    parameters = WatermarkParameters(renditions=("x",), text="Photo Pipeline")
+    output = watermark(icon, parameters)
     assert codes(output) == ["watermark_omitted"]
     assert Image.open(io.BytesIO(output.pictures[0].data)).getcolors() == [(1024, (255, 0, 0))]
     # If only watermarked pictures may be served, even a small one is watermarked.
-    output = watermark(icon, WatermarkParameters(renditions=("x",), unmarked="withheld"))
+    output = watermark(icon, parameters.model_copy(update={"unmarked": "withheld"}))
     assert "x" in output.facts["marks"]
 
 
-@pytest.mark.parametrize("unmarked", ["served", "signed", "withheld"])
+@pytest.mark.parametrize("unmarked", ["redirected", "served", "signed", "withheld"])
 def test_check_confirms_the_receipt_of_a_copy_too_small_for_a_watermark(unmarked: str) -> None:
     icon = {"x": save(Image.new("RGB", (32, 32), "red"))}
-    parameters = WatermarkParameters(renditions=("x",), unmarked=unmarked, tile=True, opacity=1)
+    style = {"text": "Photo Pipeline", "tile": True, "opacity": 1}
+    parameters = WatermarkParameters(renditions=("x",), unmarked=unmarked, **style)
     (copy,) = watermark(icon, parameters).pictures
     assert check(icon, {copy.name: copy.data}, parameters) == {copy.name: copy.receipt}
 
@@ -284,8 +290,9 @@ FINE: dict[str, Image.Image] = {
 @pytest.mark.parametrize("preset", PRESETS)
 @pytest.mark.parametrize("image", FINE.values(), ids=FINE)
 def test_fine_patterns_pass_with_every_preset(image: Image.Image, preset: str) -> None:
-    output = renditions(image, **PRESETS[preset].get("resize", {}))
-    parameters = WatermarkParameters.model_validate(PRESETS[preset].get("watermark", {}))
+    stages = make_presets(PRESETS, load_all()).named(preset).stages
+    output = renditions(image, **stages["resize"])
+    parameters = WatermarkParameters.model_validate(stages["watermark"] | CREDIT)
     pictures = {picture.name: picture.data for picture in output.pictures}
     watermark({name: pictures[name] for name in rendition_names(parameters)}, parameters)
 
