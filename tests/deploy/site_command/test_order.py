@@ -39,15 +39,6 @@ HEAD = "git rev-parse HEAD"
 RESTORE_STEP = "*site_steps backup restore"  # without a chosen snapshot
 
 
-def test_install_without_defaults_writes_the_safeguards_of_0_9(tmp_path: Path) -> None:
-    clone = new_clone(tmp_path)
-
-    clone.run(INSTALL.replace(" --defaults 0.10", ""), ANSWERS, FAIL_AT="*preflight*")
-
-    assert "\nPHOTO_SAFEGUARDS=0.9\n" in (tmp_path / "site" / "settings.env").read_text()
-    assert "has written PHOTO_SAFEGUARDS=0.9" in clone.run(INSTALL).output
-
-
 def test_install_can_be_repeated_and_shows_no_secret(tmp_path: Path) -> None:
     clone = new_clone(tmp_path)
 
@@ -423,7 +414,7 @@ def test_clone_without_a_site_uses_the_trial(tmp_path: Path) -> None:
     clone = new_clone(tmp_path)
     assert "make run" in clone.run("./photo-pipeline jobs").output
     (tmp_path / ".venv").symlink_to(sys.prefix)
-    clone.succeed("./photo-pipeline init data/site --defaults 0.9 --url http://localhost:8000")
+    clone.succeed("./photo-pipeline init data/site --url http://localhost:8000")
     (tmp_path / "data/servers.env").write_text("export PHOTO_URL=http://127.0.0.1:1\n")
 
     result = clone.run("./photo-pipeline key importer --scope read; ./photo-pipeline jobs")
