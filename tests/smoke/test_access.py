@@ -92,6 +92,7 @@ async def test_ban_and_its_end_publish_no_draft(space: Space) -> None:
 
         assert "sig=" not in await until(events)
 
+        await client.set_owner("ada", max_per_day=None)
         confirmed = await client.unhide_all(owner="ada", confirm=True)
         await client.wait_for_job(confirmed.id)
         assert await public_names() == {"shown.jpg", "draft.jpg"}
