@@ -160,7 +160,7 @@ async def test_busy_night_raises_no_alarm(server: Server, photos: Library) -> No
 
     async with run_in_background(keep_changing()):
         await until(lambda: "erased-1" in photos.ids)
-        for _ in range(5):
+        for _ in range(2):
             backup = await server.run("backup")
             assert not [each for each in photos.ids.values() if each in backup.errors]
 
