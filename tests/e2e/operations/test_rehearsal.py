@@ -69,7 +69,7 @@ async def test_rehearsal_passes_only_with_whole_files(
         (original,) = live.space.storage.glob(f"originals/*/{photos.ids['kept']}/*.jpg")
         original.chmod(0o600)
         original.write_bytes(original.read_bytes()[::-1])
-        await live.run("backup")
+        await live.run("backup", status=1)
 
     printed = await rehearse(empty_server(servers, tmp_path), 1)
     assert f"{photos.ids['kept']}/{original.name} is missing or damaged" in printed
