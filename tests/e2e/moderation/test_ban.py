@@ -19,15 +19,13 @@ from support.waiting import until
 PICTURE = save(gaussian_noise((200, 180), 40, 99), "PNG")
 TUS = {"Tus-Resumable": "1.0.0"}
 JUGGLED = [f"juggled {number}" for number in range(6)]
-# A ban that deletes the photos, instead of hiding them as the guide does.
-BAN_BY_DELETION = """
-./api website /owners/bob -X PUT -d '{"max_per_day": 0}' | jq .max_per_day
+# Without a ban, the owner's tokens keep working, and so compete with the job.
+DELETE_ALL = """
 BAN=$(./api website /jobs -d '{"action": "delete", "photos": {"owner": "bob"}}' | jq -r .id)
 until [ "$(./api website /jobs/$BAN | jq -r .state)" = done ]; do sleep 1; done
 ./api website "/photos?owner=bob" | jq '.items | length'
 """
-LIFT_BY_RESTORE = """
-./api website /owners/bob -X PUT -d '{"max_per_day": null}'
+UNDO_DELETION = """
 JOB=$(./api website /jobs -d '{"action": "restore", "photos": {"deleted_by_job": "'$BAN'"}}' |
   jq -r .id)
 until [ "$(./api website /jobs/$JOB | jq -r .state)" = done ]; do sleep 1; done
@@ -114,7 +112,7 @@ async def test_guide_hides_all_photos_and_destroys_none(space: Space, folder: Pa
         assert (await (await operator.token("bob")).upload(PICTURE))[0] == 202
 
 
-async def test_ban_by_deletion_holds_until_it_is_lifted(space: Space, folder: Path) -> None:
+async def test_owner_cannot_undo_the_deletion_of_a_job(space: Space, folder: Path) -> None:
     async with Fleet(configured(space, PHOTO_TRASH_S="7d")) as fleet, http_session() as http:
         api = await fleet.start_api("api,resize")
         operator = Caller(http, api.url, OPERATOR)
@@ -124,7 +122,6 @@ async def test_ban_by_deletion_holds_until_it_is_lifted(space: Space, folder: Pa
         await photos.upload("draft", private="true")
         await photos.remove("/photos/{trashed}")
         await photos.remove("/photos/{restored}")
-        unfinished = await begin_upload(bob)
         reader = Reader(fleet, folder)
         await reader.run(commands("cat > api", api.url))
 
@@ -132,22 +129,20 @@ async def test_ban_by_deletion_holds_until_it_is_lifted(space: Space, folder: Pa
             return bool((await operator.json("/jobs"))["items"])
 
         async with asyncio.TaskGroup() as group:
-            ban = group.create_task(reader.run(BAN_BY_DELETION))
+            ban = group.create_task(reader.run(DELETE_ALL))
             for name in JUGGLED:
                 group.create_task(juggle(bob, photos.ids[name], ban))
             await until(has_job)
             await photos.restore("restored")  # the job has yet to reach it
             await fleet.start("reconcile")
-        assert ban.result().split() == ["0", "0"]
+        assert ban.result().split() == ["0"]
 
-        assert (await bob.upload(PICTURE))[0] == 401
-        assert await send_chunk(bob, unfinished, len(PICTURE) - 1) == 429
         for photo_id in photos.ids.values():
             path = f"/photos/{photo_id}"
             await bob.status(path, "PATCH", json={"private": False})
             assert await bob.status(path, "PATCH", json={"edit": {"rotate": 90}}) == 410
             form = {"file": io.BytesIO(PICTURE)}
-            assert await bob.status(f"{path}/original", "PUT", data=form) in (410, 429)
+            assert await bob.status(f"{path}/original", "PUT", data=form) == 410
             assert await bob.status(f"{path}/restore", "POST") == 410
             assert await bob.status(f"/trash/{photo_id}/thumbnail") == 410
         await photos.remove("/photos/{deleted later}")
@@ -155,9 +150,8 @@ async def test_ban_by_deletion_holds_until_it_is_lifted(space: Space, folder: Pa
         assert not await public_names(photos)
         assert (await operator.json("/photos?owner=bob"))["items"] == []
 
-        await reader.run(LIFT_BY_RESTORE)
+        await reader.run(UNDO_DELETION)
 
         # Bob has also deleted the juggled photos, before the job or after it.
         assert await public_names(photos) - {*JUGGLED} == {"public", "restored", "draft"}
         assert (await replace(photos, api=operator).status("trashed"))["status"] == "deleted"
-        assert (await bob.upload(PICTURE))[0] == 202
