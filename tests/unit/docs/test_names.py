@@ -9,12 +9,14 @@ from photo_pipeline.errors import error_class
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.settings import SECTIONS
 from photo_pipeline.stages import load
-from support.manual import ALL
+from support.manual import ALL, PAGES
 
 
 def test_named_settings_exist() -> None:
     fields = {f"PHOTO_{name.upper()}" for each in SECTIONS.values() for name in each.model_fields}
-    named = set(re.findall(r"(?<!\.)\bPHOTO_[A-Z0-9_]+\b", ALL))
+    # The changelog also names deleted settings.
+    manual = "\n".join(text for name, text in PAGES.items() if name != "CHANGELOG.md")
+    named = set(re.findall(r"(?<!\.)\bPHOTO_[A-Z0-9_]+\b", manual))
     assert {name.removesuffix("_FILE") for name in named - fields} <= fields
 
 

@@ -100,9 +100,8 @@ async def preset_for_upload(services: Services, sender: Sender, form: Form) -> P
     """Return the preset for a new photo, unless *sender* may not use it, or may mean another."""
     preset = sender.preset(services.plans, form.preset)
     may_be_mistake = form.ignored_presets and not form.private
-    if may_be_mistake and not await services.all_stores.owners.is_banned(
-        form.owner
-    ):  # else private
+    # A banned owner's upload is private.
+    if may_be_mistake and not await services.all_stores.owners.is_banned(form.owner):
         refuse_ignored_presets(form.ignored_presets, preset)
     return preset
 

@@ -84,9 +84,8 @@ def _limits_access(new: Preset, old: Preset) -> bool:
 
 def withholds_more(first: Preset, second: Preset) -> bool:
     """Return whether *second* serves a kind of picture that *first* restricts more."""
-    if unmarked_level(first.stages) > unmarked_level(
-        second.stages
-    ):  # this covers blurred copies too
+    # This covers blurred copies too.
+    if unmarked_level(first.stages) > unmarked_level(second.stages):
         return True
     if _redirects_more(first, second):
         return True
