@@ -23,6 +23,7 @@ from photo_pipeline.domain.presets.placeholders import placeholder_values, place
 from photo_pipeline.domain.presets.quality import SourceQuality, source_qualities
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
 from photo_pipeline.domain.presets.stored import (
+    DEFAULT_FALLBACK,
     LEGACY_WATERMARK_TEXT,
     LEGIBLE_CONTRAST,
     REDIRECTED,
@@ -37,7 +38,6 @@ from photo_pipeline.imaging.watermark.font_files import font_stack, read_font
 from photo_pipeline.imaging.watermark.lettering import is_long, missing_glyphs, system_dependencies
 from photo_pipeline.imaging.watermark.placement import Position
 from photo_pipeline.imaging.watermark.style import (
-    DEFAULT_FALLBACK,
     IMAGE_FILE,
     Contrast,
     Image64,

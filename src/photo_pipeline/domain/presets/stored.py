@@ -16,6 +16,7 @@ StoredStages = Mapping[str, Mapping[str, Any]]
 """The type of ``Preset.stages``: the parameters of each stage, by stage name."""
 
 WATERMARK_TEXT: Final = "© {year} {creator}"
+DEFAULT_FALLBACK: Final = "© {year}"  # Every photo has a year, so this can always be drawn.
 LEGACY_WATERMARK_TEXT: Final = "© Photo Pipeline"
 LEGACY_WATERMARK_TEXTS: Final = (LEGACY_WATERMARK_TEXT, "Photo Pipeline")
 """Stored presets have one of these texts if their site had not chosen any."""

@@ -13,7 +13,7 @@ from icu4py.breakers import CharacterBreaker, LineBreaker
 from PIL import ImageStat
 
 from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN, fill, placeholders, shorten
-from photo_pipeline.domain.presets.stored import WATERMARK_TEXT
+from photo_pipeline.domain.presets.stored import DEFAULT_FALLBACK, WATERMARK_TEXT
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
 from photo_pipeline.imaging.watermark.arrangement import (
     LEGIBLE_PX,
@@ -35,7 +35,6 @@ from photo_pipeline.imaging.watermark.logo import read_logo
 from photo_pipeline.imaging.watermark.mark import HALO_WIDTH_SHARE
 from photo_pipeline.imaging.watermark.placement import Point
 from photo_pipeline.imaging.watermark.style import (
-    DEFAULT_FALLBACK,
     MAX_TEXT,
     WatermarkStyle,
     check_drawable,

@@ -16,7 +16,7 @@ from photo_pipeline.domain.presets.placeholders import (
     placeholders,
     unknown_placeholders,
 )
-from photo_pipeline.domain.presets.stored import LEGIBLE_CONTRAST, WATERMARK_TEXT
+from photo_pipeline.domain.presets.stored import DEFAULT_FALLBACK, LEGIBLE_CONTRAST, WATERMARK_TEXT
 from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.stage import Parameters
 from photo_pipeline.imaging.watermark import lettering
@@ -31,7 +31,6 @@ MAX_TEXT: Final = 200
 """Wrapped, a text of this length fills half of a picture of 320 px."""
 MAX_CONTRAST: Final = 21.0  # white on black
 MAX_FONTS: Final = 16  # the fonts are sent to the sandbox with every photo
-DEFAULT_FALLBACK: Final = "© {year}"  # Every photo has a year, so this can always be drawn.
 IMAGE_FILE: Final = FileKey("image_file")
 FONT_FILES: Final = FileKey("font_files")
 
