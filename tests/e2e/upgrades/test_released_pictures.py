@@ -142,6 +142,22 @@ async def test_migration_purges_caches_and_sends_no_event(stored: Stored, fleet:
     assert [photo_id for photo_id in protected_ids if photo_id in events] == []
 
 
+@SINCE_0_11
+async def test_reprocessing_brings_the_default_gate(
+    stored: Stored, fleet: Fleet, anybody: Caller
+) -> None:
+    api = await fleet.start_api("api,workers", environment=stored.settings)
+    visitor = replace(anybody, url=api.url)
+    client = Client(api.url, stored.responses["key"])
+    photo_id = stored.photos["ungated_animation"]["id"]
+    assert await visitor.status(f"/photos/{photo_id}/160") == 200
+
+    await client.reprocess(photo_id)
+
+    assert (await fleet.outcome(api, photo_id))["moderation"]["verdict"] == "review"
+    assert await visitor.status(f"/photos/{photo_id}/160") == 403
+
+
 async def _pixels(client: Client, photo_id: str) -> np.ndarray:
     picture = await client.picture(photo_id, "lossless")
     return np.asarray(Image.open(io.BytesIO(picture)), dtype=int)
