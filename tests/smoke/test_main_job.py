@@ -41,7 +41,9 @@ class Service:
         return await self.fleet.outcome(self.api, photo_id)
 
     async def download(self, photo: Document, name: str) -> bytes:
-        async with self.api.request("GET", f"/photos/{photo['id']}/{name}") as response:
+        urls = {each["name"]: each["url"] for each in photo["renditions"]}
+        urls["original"] = photo["links"]["original"]
+        async with self.api.request("GET", urls[name]) as response:
             assert response.status == 200
             return await response.read()
 

@@ -76,6 +76,8 @@ class PackageReader:
             name: str(self.folder / value) if name.endswith("_FILE") else value
             for name, value in re.findall(r"([A-Z_]+)=(\S+)", command)
         }
+        if (site_settings := self.folder / SITE / "settings.env").exists():
+            settings["PHOTO_SETTINGS_FILE"] = str(site_settings)
         editable = [
             line
             for file in self._site.glob("*.pth")

@@ -132,7 +132,7 @@ class Reader:
         assert status == 0, f"{commands}{output.read_text()}{errors.read_text()}"
         self.variables = _read_variables(self.folder / ".variables")
         if (restart := self.folder / ".make-run").exists():
-            await self.start_api(_read_variables(restart))
+            await self._make_run(_read_variables(restart))
             restart.unlink()
         if commands.rstrip().endswith("&"):
             await until(self._site_responds)
@@ -178,7 +178,11 @@ class Reader:
 
     async def _apply_settings(self) -> None:
         if self._site_settings() != self._applied_settings:
-            await self.start_api(self.variables | {"PHOTO_SETTINGS_FILE": _SETTINGS_FILE})
+            await self._make_run(self.variables)
+
+    async def _make_run(self, variables: dict[str, str]) -> None:
+        site = {"PHOTO_SETTINGS_FILE": _SETTINGS_FILE} if self._site_settings() else {}
+        await self.start_api(site | variables)
 
     async def _stop_api(self) -> None:
         if api := self._api:

@@ -156,7 +156,7 @@ async def test_every_page_may_read_renditions_but_not_originals(
         ({}, True),  # no browser
         ({"Origin": "http://localhost:8000", "Host": "localhost:8000"}, True),
         ({"Origin": "http://LocalHost", "Host": "localhost:80"}, True),
-        ({"Origin": "https://photos.example", "Host": "photos.example"}, True),  # TLS ends before
+        ({"Origin": "https://api.localhost", "Host": "api.localhost"}, True),  # TLS ends before
         ({"Origin": "https://photos.example", "Host": "10.0.0.7:8000"}, True),  # the public URL
         ({"Origin": "https://elsewhere.example", "Sec-Fetch-Site": "same-origin"}, True),
         ({"Origin": "http://localhost:3000", "Host": "localhost:8000"}, False),

@@ -54,6 +54,7 @@ HIDDEN_FACTS = {
     **dict.fromkeys(("detect.labels", "detect.groups"), "detail point"),
     "detect.views": "unsafe",
     "detect.text": "score flags",
+    "watermark": "user_texts",
 }
 
 
@@ -101,7 +102,10 @@ def test_owner_sees_all_other_facts_of_a_real_photo() -> None:
     hidden = HIDDEN_FACTS["detect"].split()
     assert document.detection
     assert seen.detection == {k: v for k, v in document.detection.items() if k not in hidden}
-    assert (seen.facts, seen.renditions) == (document.facts, document.renditions)
+    watermark = dict(document.facts["watermark"])
+    del watermark[HIDDEN_FACTS["watermark"]]
+    assert seen.facts == {**document.facts, "watermark": watermark}
+    assert seen.renditions == document.renditions
 
 
 @pytest.mark.parametrize("user", [OWNER, UPLOADER])
