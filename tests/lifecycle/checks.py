@@ -624,6 +624,12 @@ def _find_fault(photo: Photo, caller: str, url: str, response: Response) -> str 
             return f"its redirect is wrong: {response.status}, {response.headers}"
     if response.status != 200:
         return f"it is refused with {response.body!r}" if allowed else None
+    return _find_fault_in_picture(photo, picture, response, allowed=allowed)
+
+
+def _find_fault_in_picture(
+    photo: Photo, picture: str, response: Response, *, allowed: bool | None
+) -> str | None:
     if picture == CROP:
         shown, expected = read_crop(response.body), photo.crops
     else:

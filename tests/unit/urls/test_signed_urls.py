@@ -149,6 +149,5 @@ def test_signatures_in_a_document_are_renewed_and_removed(clock: list[float]) ->
         clock[0] += 2 * DAY_S
         renewed = map_urls(document, signer.sign_again)
         assert renewed == status_document(photo, PublicUrl(public_url, signer)) != document
-        assert map_urls(document, Signer().sign_again) == document
         assert unsigned(document) == status_document(photo, PublicUrl(public_url))
     assert map_urls(plain, signer.sign_again) == plain

@@ -36,7 +36,7 @@ CONCURRENT_READS: Final = 8
 DIGEST_BYTES: Final = 8  # among ten million digests, a changed file matches one in 10^12 cases
 
 
-class Fault(StrEnum):
+class OriginalFault(StrEnum):
     """Why an original is lost."""
 
     MISSING = "missing"
@@ -48,7 +48,7 @@ class LostOriginal(NamedTuple):
     """An original that a photo needs, and whose recorded bytes the storage does not return."""
 
     file: RecordedOriginal
-    fault: Fault
+    fault: OriginalFault
     is_deleted: bool  # its photo is in the trash, or preserved
 
     def __str__(self) -> str:
@@ -79,13 +79,13 @@ class OriginalsCheck:
         folder = local_folder(self.url)
         if folder is None:
             self._listed = await cast("S3Blobs", blobs).stamps_under(ORIGINALS)
-        faults: dict[RecordedOriginal, Fault] = {}
+        faults: dict[RecordedOriginal, OriginalFault] = {}
         async for page in recorded_originals(self.database):
             to_read = []
             for file in page:
                 version = self._version(file, folder)
                 if file.key in self.unread:
-                    faults[file] = Fault.UNREADABLE
+                    faults[file] = OriginalFault.UNREADABLE
                 elif version and version in self.trusted and not file.was_refused:
                     self.intact.add(version)
                 else:
@@ -108,7 +108,7 @@ class OriginalsCheck:
 
     async def _read_all(
         self, files: Sequence[tuple[RecordedOriginal, str | None]], blobs: Blobs
-    ) -> dict[RecordedOriginal, Fault]:
+    ) -> dict[RecordedOriginal, OriginalFault]:
         """Read the *files*, which come with their versions, and return their faults."""
         faults = {}
         results = await finish_all(self._read(file, blobs) for file, _ in files)
@@ -123,7 +123,7 @@ class OriginalsCheck:
             self._shown_at = time.monotonic()
         return faults
 
-    async def _read(self, file: RecordedOriginal, blobs: Blobs) -> Fault | None:
+    async def _read(self, file: RecordedOriginal, blobs: Blobs) -> OriginalFault | None:
         if not file.was_refused and await self._has_current_copy(file):
             return None
         sha256 = hashlib.sha256()
@@ -132,11 +132,11 @@ class OriginalsCheck:
                 async for chunk in chunks:
                     sha256.update(chunk)
         except MissingBlobError:
-            return Fault.MISSING
+            return OriginalFault.MISSING
         except BlobUnavailableError:
             await raise_in_outage(blobs)
-            return Fault.UNREADABLE
-        return None if sha256.hexdigest() == file.sha256 else Fault.DAMAGED
+            return OriginalFault.UNREADABLE
+        return None if sha256.hexdigest() == file.sha256 else OriginalFault.DAMAGED
 
     async def _has_current_copy(self, file: RecordedOriginal) -> bool:
         """Return whether the copy has the listed version of *file*, with the recorded bytes."""
@@ -144,7 +144,9 @@ class OriginalsCheck:
             return False
         return stamp_of(self.copy / file.key) == self._listed.get(file.key)
 
-    async def _still_needed(self, faults: Mapping[RecordedOriginal, Fault]) -> list[LostOriginal]:
+    async def _still_needed(
+        self, faults: Mapping[RecordedOriginal, OriginalFault]
+    ) -> list[LostOriginal]:
         """Read the documents again, because a deletion or a replacement removes a file too."""
         photos = MongoPhotos(self.database)
         files = {file.photo_id: file for file in faults}
