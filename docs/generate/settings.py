@@ -31,8 +31,7 @@ working directory. The file may also set other variables, such as `AWS_ACCESS_KE
 [`BACKUP_HEARTBEAT_URL`](command-line.md#backup). A variable
 of the environment overrides the file, unless it is empty. A missing file or an invalid line is an
 error. Compose reads such a file differently, so there put a value with `$` in single quotes, and
-comments on their own lines. With `--embedded`, the
-[data folder](command-line.md#running-roles) can keep defaults for three settings.
+comments on their own lines.
 
 | Kind of value | How you can write it |
 | --- | --- |

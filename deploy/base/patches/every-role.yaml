@@ -54,7 +54,7 @@ spec:
           env:
             - {name: PHOTO_AMQP_URL_FILE, value: /run/secrets/photo-pipeline/amqp-url}
             - {name: PHOTO_MONGO_URL_FILE, value: /run/secrets/photo-pipeline/mongo-url}
-            # Only presets with signed URLs need it.
+            # Without it, the service keeps a random secret in its database.
             - name: PHOTO_SIGNING_SECRETS
               valueFrom: {secretKeyRef: {name: photo-signing, key: secrets, optional: true}}
           ports:
