@@ -120,6 +120,22 @@ async def test_logo_of_an_owner_protects(site) -> None:
     assert await visitor_gets(site, photo_id) == "watermarked"
 
 
+async def test_new_file_without_a_watermark_of_a_photo_with_an_owners_logo(site) -> None:
+    await site.key.json("/owners/ada", "PUT", json={"logo": LOGO})
+    photo_id = await site.publish(preset="owners", owner="ada")
+    file = {"owners": {"watermark": False}}
+    plain = make_presets(file, STAGES).named("owners").changed(visitor_renditions=None)
+    site.services.plans.presets = Presets({"owners": plain})
+    assert await site.key.replace_file(photo_id, grey_photo((800, 600))) == 202
+    await site.services.background.drain(60)
+    candidate = stored(site, photo_id)["candidate"]
+
+    await upgrade(site, file).run()
+
+    assert await visitor_gets(site, photo_id) == "watermarked"
+    assert stored(site, photo_id)["candidate"] == candidate
+
+
 async def test_choice_of_served_outlasts_its_line_in_the_file(site) -> None:
     old_photo = await site.publish(preset="credit")
     before = stored(site, old_photo)

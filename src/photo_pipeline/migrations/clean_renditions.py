@@ -180,6 +180,8 @@ def _is_undecided(preset: Preset, *, has_owner_logo: bool) -> bool:
     """Return whether *preset* has the old form, the site's own watermark, and ``served``."""
     if preset.visitor_renditions is not None or unmarked_access(preset.stages) != SERVED:
         return False
+    if "watermark" not in preset.stages:  # the logo may be from another preset of the photo
+        return False
     return has_owner_logo or _has_own_watermark(preset.stages)
 
 
