@@ -60,6 +60,8 @@ def with_new_texts(photo: Photo, edit: Change) -> Photo:
 
 
 async def _have_other_pictures(photo: Photo, edited: Photo, services: Services) -> bool:
+    if not services.plans.has_stages_of(photo):  # its run would never end
+        return False
     for stage, parameters in services.plans.picture_stages(photo):
         before = await _subject(stage, parameters, photo, services)
         after = await _subject(stage, parameters, edited, services)

@@ -64,6 +64,10 @@ class Plans:
                 return True
         return False
 
+    def has_stages_of(self, photo: Photo) -> bool:
+        """Return whether all stages of *photo* are still installed."""
+        return all(name in self._stages for name in photo.pipeline)
+
     def picture_stages(self, photo: Photo) -> Iterator[tuple[Stage[Any], Any]]:
         """Yield each stage that makes pictures of *photo*, with its parameters."""
         for name in photo.pipeline:

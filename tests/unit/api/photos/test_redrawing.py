@@ -195,6 +195,33 @@ async def test_run_from_a_later_stage_is_followed_by_a_whole_one(site: TextSite)
     assert (await site.embedded())["creator"] == "Ada"
 
 
+@pytest.mark.parametrize(("from_stage", "runs"), [("resize", 2), ("detect", 3)])
+async def test_alt_text_of_a_reprocessing_reaches_the_pictures(
+    site: TextSite, from_stage: str, runs: int
+) -> None:
+    site.change_presets(described=preset("alt_text"))
+    await site.upload(preset="described", alt_text="A cat")
+    body = {"from_stage": from_stage, "alt_text": "A dog"}
+    await site.send("POST", "/photos/{}/reprocess", 202, json=body)
+    assert (await site.embedded())["alt_text"] == "A dog"
+    assert (await site.photo()).run == runs
+
+
+async def test_photo_with_an_uninstalled_stage_gets_no_run_that_could_never_end(
+    site: TextSite,
+) -> None:
+    await site.upload(preset="embedding", creator="Adda")
+    uninstalled = {
+        "$push": {"pipeline": "retired"},
+        "$set": {"stages.retired": {"status": "done"}, "preset.stages.retired": {}},
+    }
+    await site.world.photos.database["photos"].update_one({"_id": site.id}, uninstalled)
+
+    document = await site.edit(creator="Ada", run=False)
+
+    assert (document["status"], document["creator"]) == ("done", "Ada")
+
+
 @FUSED
 @pytest.mark.parametrize("fails", [False, True])
 async def test_change_during_a_replacement_reaches_whichever_file_stays(

@@ -12,7 +12,7 @@ from photo_pipeline.api.access.rules import OPERATE
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, PHOTOS, STATUS_LOCATION, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
-from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services import SERVICES, text_edits
 from photo_pipeline.api.services.runs import (
     Accepted,
     accepted_response,
@@ -83,6 +83,7 @@ async def reprocess_photo(request: web.Request) -> web.Response:
         if alt_text and alt_text != photo.alt_text and not photo.trash:
             at = decision_time(photo)
             edit = photo_edited(photo, {ALT_TEXT: alt_text}, current_preset=preset, at=at)
+            edit = await text_edits.with_picture_texts(edit, photo, services)
             edits.append(edit)
             photo = after_edit(photo, edit.sets)
         changes = await start_run(photo, preset)
