@@ -214,6 +214,13 @@ def test_private_flickr_photos_are_skipped_unless_included(library: Library) -> 
     assert [photo.is_private for photo in included] == [False, True, True]
 
 
+def test_named_flickr_photo_is_private_by_the_json_in_another_folder(tmp_path: Path) -> None:
+    files = {"part-1/mill_10002_o.jpg": "", "z/photo_10002.json": '{"privacy": "private"}'}
+    write_files(tmp_path, files)
+    (photo,) = PhotoFiles([f"{tmp_path}/part-1/mill_10002_o.jpg", f"{tmp_path}/z"])
+    assert photo.is_private
+
+
 def test_archived_photos_and_their_copies_are_private(library: Library) -> None:
     files = {"a.jpg.json": takeout_json(archived=True), "b.jpg.json": takeout_json()}
     archived = {"a.jpg", "a-edited.jpg", "a-in an unknown language.jpg"}

@@ -3,7 +3,7 @@
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from collections.abc import Set as AbstractSet
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
 from pathlib import Path
@@ -135,7 +135,6 @@ class _Search:
     skipped: Skipped
     texts: bool
     include_private: bool
-    sidecars: NamedSidecars = field(default_factory=NamedSidecars)
 
     def photos_at(self, location: Path | str) -> Iterator[Source]:
         if isinstance(location, str):
@@ -162,7 +161,7 @@ class _Search:
             elif _is_archive(source.location):
                 yield replace(source, problem="is an archive: unpack it, and submit the folder")
             else:
-                yield self.sidecars.add_to(source) if self.texts else source
+                yield self._named_sidecars.add_to(source) if self.texts else source
 
     def _is_excluded(self, source: Source) -> bool:
         is_file = isinstance(source.location, Path)
@@ -287,6 +286,10 @@ class _Search:
             if kind and name not in sidecars.used and not FLICKR_FILE.fullmatch(name):
                 is_saved = saved and folder.path / name in saved
                 self.skipped.add(skipping.SAVED if is_saved else kind, folder.location(name))
+
+    @cached_property
+    def _named_sidecars(self) -> NamedSidecars:
+        return NamedSidecars(lambda: self._flickr_folders)
 
     @cached_property
     def _flickr_folders(self) -> list[Folder]:

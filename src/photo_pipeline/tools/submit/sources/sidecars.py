@@ -30,6 +30,9 @@ from photo_pipeline.tools.submit.sources.source import Source
 
 _COPY_SUFFIX: Final = re.compile(r"(?:-[^\d-]*)?(?:\(\d+\))?$")  # such as "-edited(1)"
 
+FlickrFolders = Callable[[], Iterable[Folder]]
+"""Returns other folders to search, as Flickr exports its JSON in a separate ZIP."""
+
 
 class UnreadableSidecarError(Exception):
     """A sidecar cannot be read.
@@ -39,14 +42,9 @@ class UnreadableSidecarError(Exception):
 
 
 class Sidecars:
-    """The sidecars in *folder*; ``used`` names the sidecars that were matched to a photo.
+    """The sidecars in *folder*; ``used`` names the sidecars that were matched to a photo."""
 
-    *flickr_folders* returns other folders to search, as Flickr exports its JSON in a separate ZIP.
-    """
-
-    def __init__(
-        self, folder: Folder, flickr_folders: Callable[[], Iterable[Folder]] = lambda: ()
-    ) -> None:
+    def __init__(self, folder: Folder, flickr_folders: FlickrFolders) -> None:
         self._folder = folder
         self._flickr_folders = flickr_folders
         # A cached method would form a reference cycle, and keep finished folders in memory.
@@ -213,16 +211,18 @@ def _xmp_names(name: str) -> tuple[str, str]:
     return f"{name}.xmp", f"{stem}.xmp"
 
 
-def _sidecars_in(path: Path) -> Sidecars:
+def _sidecars_in(path: Path, flickr_folders: FlickrFolders) -> Sidecars:
     folder, _ = list_folder(path)
-    return Sidecars(folder)
+    return Sidecars(folder, flickr_folders)
 
 
 class NamedSidecars:
     """The sidecars of photos that were named or listed, not found in a folder."""
 
-    def __init__(self) -> None:
-        self._in_folder = lru_cache(maxsize=16)(_sidecars_in)
+    def __init__(self, flickr_folders: FlickrFolders = lambda: ()) -> None:
+        self._in_folder = lru_cache(maxsize=16)(
+            partial(_sidecars_in, flickr_folders=flickr_folders)
+        )
         self._bucket = lru_cache(maxsize=16)(open_source_bucket)
 
     def add_to(self, source: Source) -> Source:
