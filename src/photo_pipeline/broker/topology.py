@@ -32,7 +32,7 @@ loses messages on 3.10."""
 RECEIVER_TTL_S: Final = 3600.0
 """A subscriber may have one more queue for each of its receivers, such as webhook URLs. After this
 time, an event returns from there to the subscriber's queue. So no event is stranded when a receiver
-is removed, or after a rollback to a release without receiver queues."""
+is removed."""
 
 RECEIVER_EXPIRES_S: Final = 7 * 86_400.0  # RabbitMQ then deletes an unused receiver queue
 

@@ -105,7 +105,7 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
         ]
         group.create_task(run_periodic_tasks(tasks, stop, create_indexes=[indexes.create]))
         try:
-            # The checks are optional, so that a refusal does not stop a rolling upgrade.
+            # The checks are optional, so that a refusal does not keep the role from being ready.
             watching = partial(resources.health.watching, optional=True)
             with (
                 watching("indexes", indexes.check),

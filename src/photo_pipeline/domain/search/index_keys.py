@@ -39,8 +39,7 @@ _SOURCE_BY_PREFIX: Final = {
 KEYS_VERSION: Final = "!97"
 """The first key of each source that has keys. Decrement it whenever the keys of a photo change.
 
-It sorts before all other keys, so a list that begins with a greater key is outdated. The version is
-inside the lists because older processes replace whole lists during a rolling upgrade."""
+It sorts before all other keys, so a list that begins with a greater key is outdated."""
 
 MAX_KEYS: Final = 200
 """Limits the words of a source. Exact values are unlimited, so that jobs miss no photos."""

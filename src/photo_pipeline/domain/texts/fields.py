@@ -189,8 +189,8 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
     def unexplained(self, texts: Texts, alt_text: str | None) -> Texts:
         """Return the values of the fields ``texts`` and ``alt_text`` that these layers lack.
 
-        Earlier releases have stored them, or store them during a rolling upgrade. They keep form
-        fields and edits together in ``texts``, and the upload's alt text only in ``alt_text``.
+        A stored photo may have form fields and edits together in ``texts``, and the upload's alt
+        text only in ``alt_text``.
         """
         expected = self.legacy_texts
         extra = {name: text for name, text in texts.items() if text != expected.get(name)}

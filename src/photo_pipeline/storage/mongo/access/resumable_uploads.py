@@ -60,8 +60,7 @@ class MongoResumableUploads:
         self._owners = database["owners"]
 
     async def ensure_indexes(self) -> None:
-        # ``reconcile`` removes expired uploads, but not after a rollback to a release without
-        # resumable uploads. For that case, MongoDB removes their records a day after they expire.
+        # ``reconcile`` removes expired uploads. Without it, MongoDB drops the records a day later.
         await client.expire(self._uploads, "expires_at", UPLOAD_LIFETIME)
         indexes = [IndexModel(["holder", "finished"]), IndexModel("owner")]
         await client.create_indexes(self._uploads, indexes)
