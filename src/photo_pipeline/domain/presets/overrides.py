@@ -36,8 +36,32 @@ class TablePair(NamedTuple):
 
 def tables_to_merge(shared: Any, own: Any, stages: Mapping[str, Stage[Any]]) -> TablePair:
     """Return both tables in the form in which each value of *own* can replace the shared one."""
-    tables = _without_declined(shared, own)
+    tables = _without_declined(shared, _without_unused_checks(shared, own, stages))
     return TablePair(_without_higher_thresholds(tables), _with_shared_entries(tables, stages))
+
+
+def _without_unused_checks(shared: Any, own: Any, stages: Mapping[str, Stage[Any]]) -> Any:
+    """Return the own table, which skips the shared review stages if it skips ``detect``.
+
+    Such a stage may send pictures to another service. It still runs if the preset names it, or may
+    need the stage's renditions.
+    """
+    if _value(own, ("detect",)) is not False:
+        return own
+    for name in _entries(shared, _REVIEW_STAGES):
+        if name not in stages or _value(own, (name,)) is not None:
+            continue
+        if not _makes_renditions(stages[name], _value(shared, (name,))):
+            own = {**own, name: False}
+    return own
+
+
+def _makes_renditions(stage: Stage[Any], table: Any) -> bool:
+    lines = table if isinstance(table, Mapping) else {}
+    try:
+        return bool(stage.writes(stage.typed(respell(lines, stage.parameters))))
+    except ValidationError:  # validating the shared table reports that
+        return True
 
 
 def _without_declined(shared: Any, own: Any) -> TablePair:

@@ -2,6 +2,7 @@
 
 import json
 import random
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -229,6 +230,20 @@ def test_added_review_stage_keeps_the_shared_ones_that_run(lines, listed) -> Non
     presets = make_site_presets({}, {"*": shared, "bags": own}, stages)
 
     assert detection(presets, "bags").review_stages == listed
+
+
+@pytest.mark.parametrize(
+    ("lines", "renditions", "runs"),
+    [({}, (), False), ({"vision": True}, (), True), ({}, ("outlined",), True)],
+)
+def test_preset_without_detect_skips_a_shared_review_stage(lines, renditions, runs) -> None:
+    stages = STAGES | {"vision": replace(STAGES["vision"], writes=lambda _: renditions)}
+    shared = {"vision": True, "detect": {"review_stages": ["vision"]}}
+
+    presets = make_site_presets({}, {"*": shared, "passport": {"detect": False, **lines}}, stages)
+
+    assert ("vision" in presets.named("passport").stages) is runs
+    assert "vision" in presets.named("default").stages
 
 
 @pytest.mark.parametrize(
