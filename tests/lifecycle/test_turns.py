@@ -35,6 +35,11 @@ def test_imported_photo_obeys_every_request(life):
     life.finish()
 
 
+def test_waiting_photo_is_transferred_although_its_watermark_may_name_the_owner(life):
+    life.upload_out_of_turn(owner=0, preset="credited", resumable=False, requests=["transfer"])
+    life.finish()
+
+
 @pytest.mark.parametrize(
     ("place", "own", "preset", "options"),
     [

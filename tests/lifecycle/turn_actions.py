@@ -161,8 +161,6 @@ class TurnActions:
     def transfer_deferred(self, photo: Photo) -> None:
         owner = self.name_caller("stranger", photo)
         outcome = 200 if self.library.has_room(owner) else 403
-        if photo.rules.credited:  # its watermark needs another run, so it must have finished
-            outcome = 409
         if self.send(OPERATOR, "PATCH", "/photos/{}", photo, outcome, owner=owner):
             photo.transfer(owner)
         self.check.photo(photo)

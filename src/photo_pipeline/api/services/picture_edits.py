@@ -8,7 +8,7 @@ from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.runs import current_preset
 from photo_pipeline.domain.changes import Change
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.edit import Fraction, PhotoEdit, Point
 from photo_pipeline.domain.presets.combining import preset_for_owner
 from photo_pipeline.domain.presets.preset import Preset
@@ -21,8 +21,6 @@ from photo_pipeline.domain.runs.editing import (
     run_edited,
     with_edit,
 )
-from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.errors import NotFinishedError
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.sizes import remove_sizes
 from photo_pipeline.workflows.blocklist_matching import label_to_hold
@@ -116,28 +114,3 @@ def preset_for_new_picture(services: Services, photo: Photo) -> Preset:
     if current_owner():
         preset = preset_for_owner(photo.preset, preset)
     return services.plans.usable(preset)
-
-
-async def owner_change(owner: str | None, photo: Photo, services: Services) -> Change | None:
-    """Return the change that starts a run for a new *owner*, or None if no watermark shows owners.
-
-    Only stages whose inputs have changed do their work again.
-
-    Raises NotFinishedError in two cases. A run in progress may already have drawn the former
-    owner's name or logo. And a pending replacement would give the new owner a file that the former
-    owner has uploaded.
-    """
-    if owner == photo.owner:
-        return None
-    if photo.pending_candidate:
-        raise NotFinishedError(f"photo {photo.id} is being replaced; wait for its outcome")
-    if not services.plans.draws_attribution(photo.preset):
-        return None
-    return rerun(
-        photo,
-        preset=photo.preset,
-        pipeline=photo.pipeline,
-        from_stage=None,
-        blocklist_label=await label_to_hold(photo, services.stores.blocklist),
-        at=utc_now(),
-    )

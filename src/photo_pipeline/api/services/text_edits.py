@@ -1,5 +1,7 @@
 """Bring changed texts into the pictures that contain them, in a watermark or as metadata.
 
+A new owner counts as a changed text if the watermark may show an owner's name or logo.
+
 An edit only counts such a change in ``picture_texts_version``, and starts a run if the photo has
 none. Otherwise the worker decides at the end of the run whether another must follow
 (``worker/run_end.py``). So no edit has to wait, and several edits share one run.
@@ -44,8 +46,8 @@ async def with_picture_texts(edit: Change, photo: Photo, services: Services) -> 
 
 async def _changes_pictures(edit: Change, photo: Photo, services: Services) -> bool:
     """Return whether *edit* gives a stage other parameters for the pictures of *photo*."""
-    edited = with_new_texts(photo, edit)
-    if edited.layers == photo.layers and "metadata" not in edit.sets:
+    edited = after_edit(photo, edit.sets)
+    if (edited.layers, edited.owner) == (photo.layers, photo.owner) and "metadata" not in edit.sets:
         return False
     if photo.pending_candidate:  # the new file may have another preset
         candidates = with_candidate(photo), with_candidate(edited)
@@ -54,14 +56,11 @@ async def _changes_pictures(edit: Change, photo: Photo, services: Services) -> b
     return await _have_other_pictures(photo, edited, services)
 
 
-def with_new_texts(photo: Photo, edit: Change) -> Photo:
-    """Return *photo* after *edit*, but with its former owner: a transfer has rules of its own."""
-    return after_edit(photo, {**edit.sets, "owner": photo.owner})
-
-
 async def _have_other_pictures(photo: Photo, edited: Photo, services: Services) -> bool:
     if not services.plans.has_stages_of(photo):  # its run would never end
         return False
+    if edited.owner != photo.owner and services.plans.draws_attribution(photo.preset):
+        return True  # they may show a name or logo that the former owner has changed since
     for stage, parameters in services.plans.picture_stages(photo):
         before = await _subject(stage, parameters, photo, services)
         after = await _subject(stage, parameters, edited, services)

@@ -220,7 +220,7 @@ async def test_edit_that_changes_nothing_starts_no_run(start):
 
 
 async def test_failed_edit_serves_nothing_and_can_be_edited_again(start):
-    service = await start()
+    service = await start(gate="off")
     service.world.failures["resize"].append(UnreadableImageError("damaged"))
     assert (await service.edit(LEFT))["status"] == "failed"
     assert await service.fetch("240") == 404
@@ -298,7 +298,7 @@ async def test_renditions_of_a_worker_without_edits_are_withheld(start):
 
 
 async def test_credentials_name_the_edit_and_verify_accepts_it(start, tmp_path):
-    service = await start()
+    service = await start(gate="off", watermark=PRESET["watermark"] | {"unmarked": "served"})
     files = make_certificate(tmp_path)
     service.world.signer = read_certificate(files.chain, files.key)
     await service.edit({"rotate": 180, **LEFT})
@@ -337,13 +337,11 @@ async def test_recover_keeps_an_edit_that_the_database_has_lost(start):
 
 
 async def test_new_owner_starts_a_run_only_if_the_watermark_may_name_one(start):
-    plain = await start()
+    plain = await start(watermark={"renditions": ["240"], "text": "Proof"})
     assert (await plain.patch({"owner": "ada"}))[1]["status"] == "done"
 
     service = await start(watermark={"renditions": ["240"], "text": "© {owner}"})
     status, document = await service.patch({"owner": "ada"})
     assert (status, document["status"], document["owner"]) == (200, "queued", "ada")
-    status, problem = await service.patch({"owner": "grace"})
-    assert (status, problem["code"]) == (409, "not_finished")
     await service.world.run()
     assert (await service.patch({"owner": "ada"}))[1]["status"] == "done"

@@ -207,19 +207,31 @@ async def test_alt_text_of_a_reprocessing_reaches_the_pictures(
     assert (await site.photo()).run == runs
 
 
+@FUSED
+@pytest.mark.parametrize("stage", ["resize", "watermark", "detect"])
+async def test_transfer_during_a_run_reaches_the_watermark(site: TextSite, stage: str) -> None:
+    for owner in ("ada", "bob"):
+        await site.send("PUT", f"/owners/{owner}", json={"name": owner.title()})
+    await site.upload(preset="credited", run=False)
+    site.during(stage, partial(site.edit, owner="bob", run=False))
+    await site.world.run()
+    assert (await drawn(site), await site.verdict()) == (["Bob"], "passed")
+
+
+@pytest.mark.parametrize("fields", [{"creator": "Ada"}, {"owner": "bob"}])
 async def test_photo_with_an_uninstalled_stage_gets_no_run_that_could_never_end(
-    site: TextSite,
+    site: TextSite, fields: dict
 ) -> None:
-    await site.upload(preset="embedding", creator="Adda")
+    await site.upload(preset="credited", creator="Adda")
     uninstalled = {
         "$push": {"pipeline": "retired"},
         "$set": {"stages.retired": {"status": "done"}, "preset.stages.retired": {}},
     }
     await site.world.photos.database["photos"].update_one({"_id": site.id}, uninstalled)
 
-    document = await site.edit(creator="Ada", run=False)
+    document = await site.edit(run=False, **fields)
 
-    assert (document["status"], document["creator"]) == ("done", "Ada")
+    assert (fields | {"status": "done"}).items() <= document.items()
 
 
 @FUSED

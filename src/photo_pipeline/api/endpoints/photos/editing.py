@@ -30,7 +30,7 @@ from photo_pipeline.api.services import SERVICES, Services, picture_edits, text_
 from photo_pipeline.api.services.owner_limits import update_within_limits
 from photo_pipeline.api.services.runs import changed_response, current_preset
 from photo_pipeline.api.uploading import fields
-from photo_pipeline.domain.changes import Change, has_edits, photo_edited
+from photo_pipeline.domain.changes import Change, after_edit, has_edits, photo_edited
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo
@@ -93,9 +93,9 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
     owner: OwnerId | None = Field(
         None,
         description="Transfers the photo to this owner, if the owner's quota allows it. "
-        "Needs `operate`. If the watermark has placeholders or the owner's logo, this starts "
-        "another run, so the photo must be `done` or `failed`. A transfer is also refused while a "
-        "replacement is pending.",
+        "Needs `operate`. If the watermark has placeholders or the owner's logo, a run makes the "
+        "pictures anew, as for a changed text. A transfer is refused while a replacement is "
+        "pending.",
     )
     private: bool = Field(
         default=False,
@@ -178,7 +178,7 @@ async def edit_photo(request: web.Request) -> web.Response:
     sent_values = {} if is_merge_patch else body.values()
     services = request.app[SERVICES]
     actor = caller_of(request).actor
-    run_start: Change | None = None  # the change that starts a run for a new picture or owner
+    run_start: Change | None = None  # the change that starts a run for a new picture
 
     async def decide(photo: Photo) -> list[Change]:
         """Return the changes to store. After a conflict, this runs again with the newer photo."""
@@ -195,10 +195,13 @@ async def edit_photo(request: web.Request) -> web.Response:
         at = decision_time(photo)
         edit = photo_edited(photo, new_values, current_preset=preset, by=actor.name, at=at)
         edit = await text_edits.with_picture_texts(edit, photo, services)
-        edited = text_edits.with_new_texts(photo, edit)  # a run must keep a hold for the new texts
+        edited = after_edit(photo, edit.sets)  # a run must keep a hold for the new texts
+        if edited.owner != photo.owner and photo.pending_candidate:
+            # The new owner would get a file that the former owner has uploaded.
+            raise errors.NotFinishedError(
+                f"photo {photo.id} is being replaced; wait for its outcome"
+            )
         run_start = await picture_edits.picture_change(body, edited, services)
-        if run_start is None and "owner" in new_values:
-            run_start = await picture_edits.owner_change(body.owner, edited, services)
         if run_start is not None:
             return [*changes, edit, run_start]
         if has_edits(photo, new_values):  # the photo already has these values

@@ -23,7 +23,7 @@ from photo_pipeline.api.services.owner_limits import update_within_limits
 from photo_pipeline.api.services.runs import Ignored, IgnoredField, current_preset
 from photo_pipeline.api.uploading.fields import parse_alt_text, parse_text
 from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, parse_sidecar
-from photo_pipeline.domain.changes import Change, texts_replaced
+from photo_pipeline.domain.changes import Change, after_edit, texts_replaced
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.removal.takedowns import decision_time
 from photo_pipeline.domain.stage import ALT_TEXT
@@ -119,7 +119,7 @@ async def correct_upload(request: web.Request) -> web.Response:
         preset = current_preset(services.plans.presets, photo)
         edit = texts_replaced(photo, after, current_preset=preset, by=by, at=decision_time(photo))
         edit = await text_edits.with_picture_texts(edit, photo, services)
-        edited = text_edits.with_new_texts(photo, edit)
+        edited = after_edit(photo, edit.sets)
         outdates_renditions = edited.picture_texts_version != photo.picture_texts_version
         if dry_run or after == before:
             return []
