@@ -13,7 +13,7 @@ import aiohttp
 from support.outcome_watcher import watching_outcomes
 from support.servers.hosted_cluster import HostedCluster, hosted_cluster
 from support.servers.network import Host, open_network
-from support.servers.processes import Fleet, RoleProcess, Space
+from support.servers.processes import NO_TRASH, Fleet, RoleProcess, Space
 from support.servers.quick_presets import QUICK_PRESETS
 
 RABBITMQ: Final = ("rabbitmq-1", "rabbitmq-2", "rabbitmq-3")
@@ -61,7 +61,7 @@ async def open_installation(folder: Path, layout: Layout) -> AsyncIterator[Insta
         mongo_hosts = [hosts[name] for name in MONGO]
         async with hosted_cluster(folder, rabbitmq_hosts, mongo_hosts) as cluster:
             space = Space.on(cluster, name="partitions", storage=folder / "photos")
-            settings = {**QUICK_PRESETS, "PHOTO_OPEN_TO_EVERYBODY": "true"}
+            settings = {**QUICK_PRESETS, **NO_TRASH, "PHOTO_OPEN_TO_EVERYBODY": "true"}
             space = replace(space, environment={**space.environment, **settings})
             async with watching_outcomes(space):
                 pass  # its queue stays

@@ -33,6 +33,7 @@ PUBLIC = {
 }
 """These operations need no key. A new operation belongs here only if everybody may call it."""
 
+TRASH_S = 7 * 86_400
 REFUSALS = {401: "not_authenticated", 403: "missing_scope"}
 
 
@@ -124,6 +125,7 @@ async def test_open_api_needs_no_key_and_warns_if_exposed(fleet: Fleet) -> None:
         assert await response.json() == {
             "name": None,
             "scopes": ["upload", "read", "review", "operate"],
+            "trash_s": TRASH_S,
         }
     async with fleet.http.get(f"{api.url}/openapi.json") as response:
         assert "securitySchemes" not in await response.text()
@@ -164,7 +166,11 @@ async def test_session_authenticates_clients_that_cannot_send_a_key(
                 assert response.status == 401
                 assert "Set-Cookie" not in response.headers
         async with browser.post("/session", json={"key": KEYS["read"]}) as response:
-            assert await response.json() == {"name": "read-key", "scopes": ["read"]}
+            assert await response.json() == {
+                "name": "read-key",
+                "scopes": ["read"],
+                "trash_s": TRASH_S,
+            }
             cookie = response.headers["Set-Cookie"]
             assert "HttpOnly" in cookie
             assert "SameSite=Strict" in cookie
@@ -307,7 +313,7 @@ async def test_documented_nginx_passes_user_names(fleet: Fleet, tmp_path: Path) 
         async with http.get("/session", headers=claims, ssl=False) as response:
             assert response.status == 401
         async with http.get("/session", headers={**claims, **ada}, ssl=False) as response:
-            assert await response.json() == {"name": "ada", "scopes": ["read"]}
+            assert await response.json() == {"name": "ada", "scopes": ["read"], "trash_s": TRASH_S}
 
 
 async def test_generated_key_works(
@@ -329,4 +335,5 @@ async def test_generated_key_works(
         assert json.loads(await response.text()) == {
             "name": "backup",
             "scopes": ["read", "operate"],
+            "trash_s": TRASH_S,
         }

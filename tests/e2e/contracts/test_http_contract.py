@@ -19,7 +19,7 @@ from support.http_contract import HttpContract, RecordedResponse, http_contract
 from support.owners import KEYS, OPERATOR
 from support.paths import SAMPLES
 from support.readiness import until_readiness
-from support.servers.processes import Fleet, RoleProcess, Space
+from support.servers.processes import NO_TRASH, Fleet, RoleProcess, Space
 from support.waiting import until
 
 PHOTO = SAMPLES / "cat-small.jpg"
@@ -270,7 +270,7 @@ async def test_every_documented_response_is_provoked(
     async with fleet.http.ws_connect(f"{api.url}/ws", headers=mine):
         pass
     assert await api.terminate() == 0
-    api = await fleet.start_api(environment=environment)
+    api = await fleet.start_api(environment=environment | NO_TRASH)
     ids["shut"] = await fleet.upload(api, PHOTO, preset="gated")
     ids["proof"] = await fleet.upload(api, PHOTO, preset="proof")
     ids["waiting"] = await fleet.upload(api, PHOTO)

@@ -19,7 +19,7 @@ PRESETS = """
 gate = "off"
 
 [proof]
-watermark = { renditions = ["1280"], unmarked = "withheld" }
+watermark = { renditions = ["1280"], text = "PROOF ONLY", scale = 0.5, unmarked = "withheld" }
 [small]
 resize.sizes = [200, 100]
 watermark = false
