@@ -17,6 +17,7 @@ from photo_pipeline.settings import read_settings
 from photo_pipeline.tools.check import storages
 from photo_pipeline.tools.check.finding import Severity
 from photo_pipeline.tools.check.storages import check_archive
+from photo_pipeline.urls.signed_urls import without_signatures
 from support.archived import stored
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
@@ -66,9 +67,10 @@ async def _until_handled(fleet: Fleet, processes: Iterable[RoleProcess], events:
 
 
 async def _check(fleet: Fleet, api: RoleProcess, root: Path, document: dict[str, Any]) -> None:
-    """Compare an entry with the service, byte for byte."""
+    """Compare an entry with the service, byte for byte. Only the service signs its URLs."""
     entry = _entry(root, document)
-    assert json.loads((entry / "status.json").read_bytes()) == document
+    unsigned = json.loads(without_signatures(json.dumps(document)))
+    assert json.loads((entry / "status.json").read_bytes()) == unsigned
     (original,) = (entry.parent / "original").iterdir()
     pairs = {document["links"]["original"]: original}
     found = {path.stem: path for path in (entry / "renditions").glob("*")}

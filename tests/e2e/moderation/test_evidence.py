@@ -11,7 +11,7 @@ import pytest
 from photo_pipeline.client import Client, RefusedError
 from support.backups import ROLES, Library, Terminal, terminal_for_each_storage  # noqa: F401
 from support.owners import OPERATOR, Caller, http_session
-from support.servers.processes import Fleet, Space
+from support.servers.processes import NO_TRASH, Fleet, Space
 from support.sites import Site, configured, new_owner, running_site  # noqa: F401
 from support.waiting import until
 
@@ -97,7 +97,7 @@ async def test_photo_in_the_trash_can_be_preserved_and_released(site: Site, owne
 
 
 async def test_pending_replacement_fails_and_a_final_deletion_waits(space: Space) -> None:
-    async with Fleet(configured(space)) as fleet, http_session() as http:
+    async with Fleet(configured(space, **NO_TRASH)) as fleet, http_session() as http:
         service = await fleet.start_api("api,reconcile")
         worker = await fleet.start("resize")
         photos = Library(Caller(http, service.url, OPERATOR), {})
