@@ -46,6 +46,7 @@ WAITING: Final = (Verdict.REVIEW, Verdict.BLOCKED)  # Verdicts that put a photo 
 BY_A_PERSON: Final = (Verdict.APPROVED, Verdict.REJECTED)
 
 FLAGGED: Final = "flagged for review by detection"
+_DOUBTFUL: Final = f"{FLAGGED}: the NSFW score reaches detect.review"
 _EVERY_PHOTO: Final = "the preset holds every photo for review"
 _NOT_RUN: Final = "detection did not run: "
 _REPORTED: Final = "held because of a report"
@@ -372,7 +373,7 @@ def _verdict_from_score(
             return Verdict.PASSED, None
         case "review":
             holds_all = report.thresholds.get("review") == 0
-            reason = _EVERY_PHOTO if holds_all else FLAGGED + view_note
+            reason = _EVERY_PHOTO if holds_all else _DOUBTFUL + view_note
             return Verdict.REVIEW, reason
         case "block":
             verdict = Verdict.BLOCKED if gate is Gate.BLOCK else Verdict.REVIEW

@@ -9,6 +9,7 @@ from pydantic import AfterValidator, BaseModel, Field
 
 from photo_pipeline import clock
 from photo_pipeline.errors import QuotaExceededError
+from photo_pipeline.text.plurals import counted
 
 MAX_OWNER_BYTES: Final = 16 * 1024  # the limit of every form field
 MAX_NAME_LENGTH: Final = 1000  # characters; the same limit as for a photo's creator
@@ -123,7 +124,8 @@ class StoredOwner(BaseModel, frozen=True, extra="ignore", populate_by_name=True)
 
     def _exceeded_quota(self, change: UsageChange, used: Usage) -> str | None:
         if change.photos and _exceeds(used.photos + change.photos, self.max_photos):
-            return f"the owner has {used.photos} photos, and max_photos is {self.max_photos}"
+            photos = counted(used.photos, "photo")
+            return f"the owner has {photos}, and max_photos is {self.max_photos}"
         if _exceeds(used.bytes + change.bytes, self.max_bytes):
             return (
                 f"the photo does not fit: the owner has {used.bytes} bytes, and max_bytes is "
@@ -135,8 +137,9 @@ class StoredOwner(BaseModel, frozen=True, extra="ignore", populate_by_name=True)
         trash = self.trash
         all_photos = used.photos + trash.photos + change.photos
         if change.photos and _exceeds(all_photos, self.max_photos, QUOTAS_WITH_TRASH):
+            photos = counted(used.photos, "photo")
             return (
-                f"empty the trash first: the owner has {used.photos} photos, and {trash.photos} in "
+                f"empty the trash first: the owner has {photos}, and {trash.photos} in "
                 f"the trash; the limit for both is twice the max_photos of {self.max_photos}"
             )
         all_bytes = used.bytes + trash.bytes + change.bytes

@@ -86,6 +86,10 @@ def test_flags_hold_a_photo_but_never_block_it(
     assert ("flags" in moderation.model_dump()) is (reason is not None)
 
 
+def test_reason_of_a_doubtful_photo_names_the_check() -> None:
+    assert "the NSFW score" in judged(BLOCKING, _facts("review"), utc_now()).reason
+
+
 def test_flags_do_nothing_without_a_gate() -> None:
     assert after_detection(None, _facts("ok", MET), utc_now()) is None
 
