@@ -101,13 +101,12 @@ async def test_waiting_events_are_counted_and_lose_erased_data(
 
     def delivered() -> set[tuple[str, str]]:
         events = [json.loads(call.body) for call in broken_receiver.calls[refused:]]
-        return (
-            {(event["photo_id"], event["type"]) for event in events} if len(events) > 1 else set()
-        )
+        return {(event["photo_id"], event["type"]) for event in events}
 
-    await until(delivered)
+    expected = {(erased, "photo.deleted"), (given, "photo.rejected"), (given, "photo.edited")}
+    await until(lambda: delivered() >= expected)
     await reaches(api, "/queues", lambda queues: notify(queues)["retrying"] == 0)
-    assert delivered() == {(erased, "photo.deleted"), (given, "photo.rejected")}
+    assert delivered() == expected
     for call in broken_receiver.calls[refused:]:
         assert b"wombat" not in call.body
         assert b"quokka" not in call.body
