@@ -102,8 +102,10 @@ def test_held_photos_are_named_with_their_reason_and_the_next_step() -> None:
     assert _notices(flagged, _verdict(Verdict.PASSED), unscored, flagged) == [
         "held  0.jpg, 3.jpg: flagged",
         "held  2.jpg: no model",
-        "Approve or reject under Review in the web UI, or send `verdict` and `by` to "
-        "`POST /review/{id}`.",
+        (
+            "Approve or reject under Review in the web UI, or send `verdict` and `by` to "
+            "`POST /review/{id}`."
+        ),
         "Repair the check that could not run (see `photo-pipeline check`), then reprocess.",
     ]
 
