@@ -52,7 +52,7 @@ async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -
         service = await fleet.start_api(ROLES, environment=NO_TRASH)
         photos = Library(Caller(http, service.url, OPERATOR), {})
         await photos.api.json("/owners/wombat", "PUT", json={"name": "Ada quokka"})
-        tokens = [await photos.api.token(owner) for owner in ("wombat", "grace")]
+        tokens = [await photos.api.token(owner) for owner in ("wombat", "grace", "alan")]
         await photos.upload("kept", "rejected", "undone", "rejected-before", "cropped", "deleted")
         await photos.upload("blocked-and-deleted", "erased-quokka", "replaced")
         await photos.change("replaced", edit=CROP)
@@ -78,7 +78,8 @@ async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -
         photos = replace(photos, api=replace(photos.api, url=url))
         assert await photos.seen_by_visitors() == before
         assert {entry["sha256"] for entry in (await photos.api.json("/known"))["items"]} == blocked
-        assert [await replace(token, url=url).status("/photos") for token in tokens] == [401, 200]
+        statuses = [await replace(token, url=url).status("/photos") for token in tokens]
+        assert statuses == [401, 401, 200]  # erased, banned, and neither
         assert (await photos.api.json("/owners/grace"))["max_per_day"] == 0
 
     gone = {photos.ids[name] for name, (status, _) in before.items() if status == 410}
