@@ -119,12 +119,26 @@ async def test_url_is_copied_without_https(service: PageService, page: Page) -> 
         "addEventListener('copy', ({target}) => (window.copied = target.value))"
     )
     await page.goto(f"{service.url}/#/photos/{photo['id']}")
-    name = photo["renditions"][0]["name"]
+    public = next(one for one in photo["renditions"] if not one.get("reserved"))
+    name = public["name"]
     await page.get_by_role("heading", name="Renditions").click()
     await page.get_by_role("button", name=f"Copy the URL of {name}", exact=True).click()
     await expect(page.get_by_role("status").filter(has_text="Copied")).to_be_visible()
     copied = await page.evaluate("window.copied")
-    assert copied == service.url + photo["renditions"][0]["url"].partition("?v=")[0]
+    assert copied == service.url + public["url"].partition("?v=")[0]
+
+
+async def test_list_of_renditions_labels_the_reserved_ones(
+    service: PageService, page: Page
+) -> None:
+    await _show_photos(page)
+    photo = _example("getStatus 200")
+    reserved = [one["name"] for one in photo["renditions"] if one.get("reserved")]
+    assert reserved
+    await page.goto(f"{service.url}/#/photos/{photo['id']}")
+    await page.get_by_role("heading", name="Renditions").click()
+    labelled = page.locator(".renditions small", has_text="not public")
+    await expect(labelled).to_have_text([f"{name}, not public" for name in reserved])
 
 
 async def test_outdated_web_ui_offers_a_reload(service: PageService, page: Page) -> None:

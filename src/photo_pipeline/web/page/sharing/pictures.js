@@ -31,15 +31,13 @@ export function pictureNames(photos) {
 const isReserved = (photos, name) =>
   photos.some(({ renditions }) => renditions.some((one) => one.name === name && one.reserved));
 
-/** The options of a picture menu; reserved renditions are labelled. */
+/** The label of a rendition whose URL the user can copy: "2048, not public" if it is reserved. */
+export const pictureLabel = (photos, name) =>
+  isReserved(photos, name) ? `${pictureName(name)}, ${t("sharing.reserved")}` : pictureName(name);
+
+/** The options of a picture menu. */
 export const pictureOptions = (photos) =>
-  pictureNames(photos).map((name) =>
-    h(
-      "option",
-      { key: name, value: name },
-      isReserved(photos, name) ? `${pictureName(name)}, ${t("sharing.reserved")}` : pictureName(name),
-    ),
-  );
+  pictureNames(photos).map((name) => h("option", { key: name, value: name }, pictureLabel(photos, name)));
 
 const MEDIUM = 1280;
 const sizeOf = (name) => parseInt(name, 10) || MEDIUM;

@@ -5,7 +5,7 @@ import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, copy, count, size } from "../../parts/ui.js";
 import { publicUrl } from "../../service/api.js";
-import { linkWarnings, pictureName } from "../../sharing/pictures.js";
+import { linkWarnings, pictureLabel } from "../../sharing/pictures.js";
 
 /** @param {Api.StatusDocument} photo */
 export function renditions(photo, shown, choose) {
@@ -26,7 +26,7 @@ export function renditions(photo, shown, choose) {
           onClick: () => choose(one.name),
         },
         h("b", {}, `${count(one.width)} × ${count(one.height)}`),
-        h("small", { title: one.name }, pictureName(one.name)),
+        h("small", { title: one.name }, pictureLabel([photo], one.name)),
         h("span", {}, size(one.bytes)),
       ),
       button(
