@@ -7,7 +7,7 @@ from typing import Any
 from PIL import Image
 
 from support.paths import SAMPLES
-from support.servers.processes import Fleet, RoleProcess
+from support.servers.processes import NO_TRASH, Fleet, RoleProcess
 
 CAT = SAMPLES / "cat-small.jpg"
 ASTRONAUT = SAMPLES / "astronaut.jpg"
@@ -36,7 +36,7 @@ def _smaller(path: Path, folder: Path) -> Path:
 
 
 async def test_photos_and_their_duplicates_are_found(fleet: Fleet, tmp_path: Path) -> None:
-    api = await fleet.start_api()
+    api = await fleet.start_api(environment=NO_TRASH)
     early = await fleet.upload(api, CAT)
     duplicates = await _json(fleet, api, f"/photos/{early}/duplicates")
     assert duplicates == {"id": early, "exact": [], "exact_count": 0, "near": None}, (
