@@ -12,11 +12,13 @@ from photo_pipeline.content_credentials.manifest import is_unchanged
 from photo_pipeline.domain.document import status_document, unsigned
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Serve
+from photo_pipeline.settings import read_settings
 from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.urls.signed_urls import Signer
 from support.api import api_over
 from support.certificates import make_certificate
 from support.pipeline import STAGES, World, make_photo
+from support.servers.processes import NO_TRASH
 
 PUBLIC_URL = PublicUrl(signer=Signer(secrets=(b"a secret of the test",)))
 
@@ -30,7 +32,7 @@ def world(tmp_path: Path) -> World:
 
 @pytest.fixture
 def app(world: World) -> web.Application:
-    return api_over(world, public_url=PUBLIC_URL)
+    return api_over(world, settings=read_settings(NO_TRASH), public_url=PUBLIC_URL)
 
 
 async def done(world: World, **preset: Any) -> Photo:
