@@ -19,6 +19,7 @@ from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.worker.execution.recipe import recipe_hash
 from photo_pipeline.worker.execution.stage_runner import StageRunner
+from photo_pipeline.workflows.attribution import subject_for
 from support.fakes.executor import InlineExecutor
 from support.pipeline import make_photo
 
@@ -87,13 +88,15 @@ async def replaced(photos: Photos, blobs: Blobs, photo: Photo, name: str, data: 
     stages = {**photo.stages, rendition.stage: slot}
     if rendition.stage == "resize":
         # The recipe hashes of later stages cover these bytes, so update them too.
-        stages = {n: _as_of_now(photo, stages, n) for n in stages}
+        stages = {n: await _as_of_now(photo, stages, n) for n in stages}
     await photos.remove(photo.id)
     assert await photos.insert(photo.model_copy(update={"stages": stages}))
 
 
-def _as_of_now(photo: Photo, stages: Mapping[str, StageSlot], name: str) -> StageSlot:
+async def _as_of_now(photo: Photo, stages: Mapping[str, StageSlot], name: str) -> StageSlot:
     now = photo.model_copy(update={"stages": stages})
     stage = load(name)
-    parameters = stage.parameters.model_validate(PRESET[name]).model_dump(mode="json")
+    preset = stage.typed(PRESET[name])
+    subject = await subject_for(stage, preset, now, owners=None)
+    parameters = stage.for_photo(preset, subject).model_dump(mode="json")
     return stages[name].model_copy(update={"recipe": recipe_hash(now, name, stage, parameters)})
