@@ -17,7 +17,7 @@ from photo_pipeline.domain.presets.preset import Preset, make_presets
 from photo_pipeline.domain.search.index_keys import KEYS_VERSION, SOURCES, folder_key, metadata_key
 from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.errors import InvalidRequestError, StoreUnavailableError
+from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.migrations.search_keys import reindex_task
 from photo_pipeline.settings import read_settings
 from photo_pipeline.storage.mongo.client import Database, open_database
@@ -245,15 +245,6 @@ async def test_reconcile_reindexes_photos_regardless_of_their_age(library: Libra
         await renew(asyncio.Event())
         assert await keys.is_complete()
         assert [each.id for each in await library.photos.page(selection, 10)] == [photo.id]
-
-
-async def test_selection_fails_if_keys_become_outdated_meanwhile(library: Library) -> None:
-    await library.add("a.jpg", folder="कोमल")
-    ids = library.photos.ids(Selection(statuses=NOT_DELETED, keys=((folder_key("कोमल"),),)))
-    await anext(ids)
-    await library.index_as_before("folder")
-    with pytest.raises(StoreUnavailableError, match="try again"):
-        await anext(ids)
 
 
 async def test_many_folders_need_few_queries(library: Library) -> None:

@@ -86,9 +86,9 @@ async def test_words_follow_every_later_change(photos: Photos) -> None:
     await photos.apply(photo.id, 1, changes.photo_done(at=utc_now()))
     web = Preset(name="web", stages={RESIZE: {}})
     photo = await photos.get(photo.id)
-    again = rerun(
-        photo, preset=web, pipeline=photo.pipeline, from_stage=None, alt_text="Sail", at=utc_now()
-    )
+    change = changes.photo_edited(photo, {"alt_text": "Sail"}, at=utc_now())
+    photo = (await photos.apply(photo.id, 1, change)).photo
+    again = rerun(photo, preset=web, pipeline=photo.pipeline, from_stage=None, at=utc_now())
     await photos.apply(photo.id, 1, again)
     assert await find(photos, "masts") == []
     assert await find(photos, "sail", keys=((preset_key("web"),),)) == ["1.jpg"]
