@@ -202,5 +202,11 @@ async def test_recover_prints_each_photo_that_it_publishes(library: Library, cap
         await library.set_privacy(hidden, DRAFT)
         uploaded = await library.add()
 
-    lines = [line for line in capsys.readouterr().out.splitlines() if line.endswith("published")]
-    assert sorted(lines) == sorted(f"{each}: published" for each in (published, restored, uploaded))
+    lines = [line for line in capsys.readouterr().out.splitlines() if ": published" in line]
+    assert sorted(lines) == sorted(
+        [
+            f"{published}: published",
+            f"{restored}: published",
+            f"{uploaded}: published unless its gate holds it",
+        ]
+    )

@@ -22,6 +22,7 @@ from photo_pipeline.reconcile import takedowns
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import TAKEDOWNS
 from photo_pipeline.storage.mongo import takedowns as sources
+from photo_pipeline.storage.mongo.installation.state import MongoSubscriberUses
 from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.tools.recovery.run import recover
 from photo_pipeline.urls.public_url import UNKNOWN
@@ -248,6 +249,7 @@ async def add_rejected(library: Library) -> str:
 
 
 async def test_an_erasure_by_the_owner_is_repeated_as_such(library: Library) -> None:
+    await MongoSubscriberUses(library.database).record("archive", "host")
     early, late = await add_rejected(library), await library.add(owner="eve")
     async with library.lost_changes():
         await library.judge(late, Verdict.REJECTED)
