@@ -237,7 +237,7 @@ async def test_a_photo_without_a_gate_is_served_as_before_after_an_undo(site: Si
         stored["stages"]["detect"]["facts"] = {}
 
     async def served() -> tuple[int, str]:
-        response = await site.client.get(f"/photos/{photo_id}/320")
+        response = await site.client.get(f"/photos/{photo_id}/320-watermarked")
         return response.status, response.headers["Cache-Control"]
 
     before = await served()
