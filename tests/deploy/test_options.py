@@ -3,11 +3,12 @@
 import re
 import stat
 import subprocess
-import tomllib
 from pathlib import Path
 
 import pytest
 
+from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.roles.presets_file import make_plans, read_presets_file
 from photo_pipeline.settings import read_settings
 from support.deployment.containers import copy_deployment, read_compose, role_services
 from support.deployment.site import follow, run_commands
@@ -85,7 +86,8 @@ def assert_intact(site: Path) -> set[str]:
     assert api.access.api_keys_file == Path("/run/site/keys")
     assert not api.access.open_to_everybody
     assert api.process.presets_file == Path("/run/site/presets.toml")
-    assert tomllib.loads((site / "site/presets.toml").read_text())["default"]["gate"] == "hold"
+    plans = make_plans(read_presets_file(site / "site/presets.toml"))
+    assert plans.presets.named("default").gate is Gate.HOLD
     assert services["backup"]["command"] == ["backup"]
     assert services["backup"]["environment"]["RESTIC_PASSWORD"]
     for name, service in role_services(services).items():

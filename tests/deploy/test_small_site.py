@@ -71,7 +71,9 @@ def test_pipeline_env_overrides_all_but_the_fixed_settings(
     files: tuple[str, ...], tmp_path: Path
 ) -> None:
     copy_deployment(tmp_path)
-    (tmp_path / ".env").write_text("".join(f"{name}=1\n" for name in SETTINGS))
+    # deploy/compose/api.env reads this setting last, and Compose then prefers the value in .env.
+    overridden = SETTINGS - {"PHOTO_OPEN_TO_EVERYBODY"}
+    (tmp_path / ".env").write_text("".join(f"{name}=1\n" for name in overridden))
     (tmp_path / "pipeline.env").write_text("".join(f"{name}=own\n" for name in SETTINGS))
     for role in role_services(_running(files, tmp_path)).values():
         ignored = [name for name in SETTINGS if role["environment"][name] != "own"]

@@ -76,7 +76,7 @@ def test_exported_setting_is_named_without_its_value(clone: RecordedClone) -> No
     exported = {
         "PHOTO_WEBHOOK_URLS": "https://app.example/secret-path",
         "API_PORT": "8100",
-        "PHOTO_TRASH_S": "1d",  # site/settings.env overrides it
+        "PHOTO_OWNER_MAX_PER_DAY": "1",  # site/settings.env overrides it
         "PHOTO_PURGE_URLS": "",
         "PHOTO_URL": "http://localhost:8000",  # only for clients
     }
