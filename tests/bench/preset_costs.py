@@ -4,7 +4,7 @@
 
 The costs are the CPU time and the bytes of ``resize``, the least of several rounds. Fine detail is
 the standard deviation of the Laplacian of a lossless size, relative to that without `sharpen`.
-The figures are medians of the ratios for single photos, but that of `tolerance` is for one photo.
+The figures are medians of the ratios for single photos.
 """
 
 import argparse
@@ -27,8 +27,6 @@ from bench.command import run_command
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.transforms.resize import resize
 from support.manual import blocks, page
-from support.paths import SAMPLES
-from support.pictures import save
 
 WALLPAPERS: Final = Path("/usr/share/backgrounds")
 PHOTOS: Final = tuple(
@@ -50,8 +48,6 @@ VARIANTS: Final = {
 }
 """The parameters of ``resize`` that are compared with its defaults."""
 SIDES: Final = (640, 1600)
-HALVED_WIDTH: Final = 7360
-"""A camera's width whose half is within the default `tolerance` of the guide's largest size."""
 
 Parameters = Mapping[str, Any]
 
@@ -79,15 +75,6 @@ def costs(
     return found
 
 
-def tolerance_costs(photo: Path, rounds: int) -> dict[str, float]:
-    """Return the costs of the guide's `tolerance` where it matters: *photo* is enlarged for it."""
-    image = Image.open(photo)
-    height = image.height * HALVED_WIDTH // image.width
-    original = save(image.resize((HALVED_WIDTH, height)), "JPEG", quality=92)
-    base = {key: value for key, value in GUIDE.items() if key != "tolerance"}
-    return costs(original, base, {"tolerance": GUIDE}, rounds)
-
-
 def detail_gains(original: bytes) -> dict[str, float]:
     """Return how much `sharpen` raises the fine detail of each size, from each source."""
     amount = GUIDE["sharpen"]
@@ -108,7 +95,7 @@ def _made(source: bytes, **parameters: Any) -> bytes:
 
 def _detail(source: bytes, side: int, amount: float) -> float:
     size = {"name": "size", "longest_side": side, "format": "png", "effort": 0}
-    data = _made(source, sizes=(), renditions=[size], tolerance=0, size_of="any", sharpen=amount)
+    data = _made(source, sizes=(), renditions=[size], size_of="any", sharpen=amount)
     grey = np.asarray(Image.open(io.BytesIO(data)).convert("L"), np.float32)
     neighbours = grey[:-2, 1:-1] + grey[2:, 1:-1] + grey[1:-1, :-2] + grey[1:-1, 2:]
     return float((neighbours - 4 * grey[1:-1, 1:-1]).std())
@@ -125,9 +112,6 @@ async def measure(arguments: argparse.Namespace, _: Path) -> dict[str, Any]:
         values = [each[name] for each in by_photo]
         ratios[name] = round(median(values), 2)
         print(f"{name:28}{ratios[name]:5.2f}  ({min(values):.2f} to {max(values):.2f})")
-    for name, ratio in tolerance_costs(SAMPLES / "dandelion-16mp.jpg", arguments.rounds).items():
-        ratios[name] = round(ratio, 2)
-        print(f"{name:28}{ratio:5.2f}")
     return {"photos": len(photos), "ratios": ratios}
 
 

@@ -55,7 +55,6 @@ PRESET_LINES: Final = {
     "quality": "`quality = 92`",
     "sharpen": "`sharpen = 0.5`",
     "all": "the whole preset",
-    "tolerance": "`tolerance = 0`, only for a photo of 7,300 to 7,680 pixels",
 }
 _SOURCES: Final = ("original", "rendition")
 

@@ -155,7 +155,7 @@ def _ingredients(parameters: DetectParameters) -> Mapping[str, str]:
 
 
 STAGE: Final = Stage(
-    version=12,
+    version=13,
     parameters=DetectParameters,
     transform=detect,
     reads=_reads,

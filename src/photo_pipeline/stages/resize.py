@@ -87,7 +87,7 @@ def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:
 
 
 STAGE: Final = Stage(
-    version=16,
+    version=17,
     parameters=ResizeParameters,
     transform=resize,
     reads=_reads,

@@ -380,7 +380,7 @@ def _writes(parameters: WatermarkParameters) -> tuple[str, ...]:
 
 
 STAGE: Final = Stage(
-    version=8,
+    version=9,
     parameters=WatermarkParameters,
     transform=watermark,
     reads=_reads,

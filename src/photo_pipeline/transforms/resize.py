@@ -174,7 +174,7 @@ def edited_original(original: bytes, edit: PhotoEdit) -> bytes:
     rendition = RenditionParameters(name=EDITED, longest_side=MAX_SIDE, quality=EDITED_QUALITY)
     if animation.is_animated(original):
         rendition = rendition.model_copy(update={"format": "webp", "animation": "all"})
-    parameters = ResizeParameters(sizes=(), renditions=(rendition,), tolerance=0, edit=edit)
+    parameters = ResizeParameters(sizes=(), renditions=(rendition,), edit=edit)
     return resize(original, parameters).pictures[0].data
 
 

@@ -317,10 +317,18 @@ def test_largest_rendition_may_use_the_reduced_jpeg_size(
     assert small.width == 512 or small.height == 128
 
 
+def test_sizes_are_exact_by_default() -> None:
+    data = save(coloured((1008, 756)), "JPEG")
+    (picture,) = resize({"original": data}, ResizeParameters(sizes=(512,))).pictures
+    assert opened(picture.data).size == (512, 384)
+
+
 @pytest.mark.slow
 def test_filled_box_is_exact_despite_tolerance() -> None:
     data = save(coloured((2000, 1500)), "JPEG")
-    (picture,) = run(data, {"width": 1024, "height": 1024, "fit": "fill"}).pictures
+    box = {"name": "box", "width": 1024, "height": 1024, "fit": "fill"}
+    parameters = ResizeParameters(sizes=(), renditions=[box], tolerance=0.05)
+    (picture,) = resize({"original": data}, parameters).pictures
     assert opened(picture.data).size == (1024, 1024)
 
 

@@ -31,11 +31,11 @@ class ResizeParameters(Parameters):
     on-demand sizes. Default: 82."""
     renditions: Annotated[tuple[RenditionParameters, ...], Field(max_length=MAX_RENDITIONS)] = ()
     """More renditions, such as crops and other formats."""
-    tolerance: Annotated[float, Field(ge=0, le=MAX_TOLERANCE)] = 0.05
+    tolerance: Annotated[float, Field(ge=0, le=MAX_TOLERANCE)] = 0.0
     """How much smaller than requested the largest rendition may be.
 
-    Decoding a JPEG at 1/2, 1/4 or 1/8 scale is more than twice as fast. With 0.05, the rendition
-    `2048` of a 4000 px photo is therefore 2000 px. 0 gives exact sizes. Renditions with
+    With 0, sizes are exact. With 0.05, the rendition `2048` of a 4000 px JPEG has 2000 px, because
+    decoding at 1/2, 1/4 or 1/8 scale saves about a third of the time of resizing. Renditions with
     `fit = "fill"` are always exact.
     """
     # These three omit their defaults, so that older preset versions and recipe hashes stay valid.

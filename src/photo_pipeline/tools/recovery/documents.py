@@ -123,7 +123,7 @@ class DocumentRecovery:
             return _ChosenPreset(requested, f"its preset {record.preset!r} is unknown")
         # Even a changed preset is safer than the default, which may show what it has withheld.
         chosen = requested if self.preset else recorded
-        if recorded.version != record.preset_version:
+        if not recorded.is_recorded_as(record.preset_version):
             return _ChosenPreset(chosen, f"its preset {recorded.name!r} has changed")
         if self.preset and added_restrictions(recorded, requested):
             doubt = f"its preset {recorded.name!r} is stricter than {requested.name!r}"

@@ -430,8 +430,10 @@ class TakedownRecovery:
                 return planned
             if own.matches_version(details.preset_version):  # the photo keeps it, so do not search
                 return None
+            if new.is_recorded_as(details.preset_version):
+                return planned
             for preset in combinations(new, [own, *presets]):
-                if preset.version == details.preset_version:
+                if preset.is_recorded_as(details.preset_version):
                     return planned.combined_as(preset)
         return None
 
