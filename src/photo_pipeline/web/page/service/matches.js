@@ -30,13 +30,15 @@ async function read(kind, url) {
 /** Whether the service refused the latest search by description. */
 export const isDescriptionSearchOff = () => retryAt.about > 0;
 
-/** The photos that show what the words `q` describe, and match the other search terms. */
+/** The photos that show what the last words of `q` describe, and match all other search terms. */
 export async function bestMatches({ q, ...terms }, limit) {
+  const chips = [q].flat();
+  const last = chips.findLastIndex((chip) => splitQuery(chip).words.length > 0);
+  if (last < 0) return NONE;
   // `about` does not understand exclusions, so they stay in `q`.
-  const parts = [q].flat().map(splitQuery);
-  const about = parts.flatMap(({ words }) => words).join(" ");
-  const query = parameters({ ...terms, q: parts.flatMap(({ excluded }) => excluded), about, limit });
-  return about ? read("about", `/photos?${new URLSearchParams(query)}`) : NONE;
+  const { words, excluded } = splitQuery(chips[last]);
+  const query = parameters({ ...terms, q: chips.toSpliced(last, 1, ...excluded), about: words.join(" "), limit });
+  return read("about", `/photos?${new URLSearchParams(query)}`);
 }
 
 export async function similarPhotos(id, limit) {
