@@ -14,7 +14,7 @@ const itemOf = (id, revision) => ({
 /** Let the API list *items*, and read them into the grid. */
 async function list(context, state, ...items) {
   context.mock.method(globalThis, "fetch", async () => Response.json({ items, next_cursor: null }));
-  await state.read(() => {});
+  await state.read();
   assert.equal(state.error, null);
 }
 

@@ -1,7 +1,8 @@
 // The hooks that views share. All effects are layout effects, so that no event is missed before the first paint.
 
+import { oneAtATime } from "../service/reads.js";
 import { connectionCount, onStream } from "../service/stream.js";
-import { useLayoutEffect, useMemo, useState } from "./preact.js";
+import { useLayoutEffect, useMemo, useRef, useState } from "./preact.js";
 
 /** Return a function that renders the component again, for data that changes outside of Preact. */
 export function useRedraw() {
@@ -23,6 +24,7 @@ export const useMount = (start) => useLayoutEffect(start, []);
 
 /**
  * Call *load* whenever the *inputs* change. Return its latest result, which is undefined at first.
+ * The inputs say what to load, so a result for earlier ones is dropped. To load the same again, use `useReader`.
  * @template Result
  * @param {() => Promise<Result> | Result} load
  * @returns {Result}
@@ -37,6 +39,27 @@ export function useLoaded(load, inputs = []) {
     };
   }, inputs);
   return result;
+}
+
+/**
+ * Call *load* at first, and whenever the *inputs* change, one call at a time. Return its latest result, which is
+ * undefined at first, and a function that calls it again.
+ * @template Result
+ * @param {() => Promise<Result>} load
+ * @returns {[Result, () => Promise<void>]}
+ */
+export function useReader(load, inputs = []) {
+  const [result, setResult] = useState(undefined);
+  const latestLoad = useRef(null); // null once the component is removed
+  latestLoad.current = load;
+  const read = useMemo(() => oneAtATime(async () => setResult(await latestLoad.current?.())), []);
+  useLayoutEffect(() => {
+    read();
+  }, inputs);
+  useMount(() => () => {
+    latestLoad.current = null;
+  });
+  return [result, read];
 }
 
 /** Call *focusOther* when rendering removes the focused element from *scope*, such as a button that has done its job. */

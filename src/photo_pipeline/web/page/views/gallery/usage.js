@@ -1,6 +1,6 @@
 // The usage and quota of the owner whose photos the gallery shows.
 
-import { useLoaded } from "../../parts/hooks.js";
+import { useReader } from "../../parts/hooks.js";
 import { Owner } from "../../parts/owner.js";
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
@@ -14,7 +14,7 @@ export function usageSection(filters) {
 }
 
 function Usage({ id }) {
-  const owner = useLoaded(() => readOwner(id), [JSON.stringify(counts().photos)]);
+  const [owner] = useReader(() => readOwner(id), [JSON.stringify(counts().photos)]);
   return h(
     "section",
     { class: "usage", "aria-label": t("gallery.usage.name") },

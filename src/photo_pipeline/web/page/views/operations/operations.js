@@ -1,6 +1,6 @@
 // Operations: a one-line summary, then the last hours, jobs, stages, and failures by cause.
 
-import { useLoaded } from "../../parts/hooks.js";
+import { useReader } from "../../parts/hooks.js";
 import { useOwnerNames } from "../../parts/owner.js";
 import { h, useLayoutEffect, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
@@ -69,8 +69,6 @@ const columns = ({ queues, causes, jobs }, read) => [
 
 /** Return the latest `status`, the `error` of the latest poll, and a function `read` that polls at once. */
 function usePolledStatus() {
-  const [reads, setReads] = useState(0);
-  const read = () => setReads((count) => count + 1);
   const [cached] = useState({ hours: null, at: -Infinity }); // hours are read less often
 
   async function readStatus() {
@@ -90,7 +88,7 @@ function usePolledStatus() {
     }
   }
 
-  const result = useLoaded(readStatus, [reads]);
+  const [result, read] = useReader(readStatus);
   useLayoutEffect(() => {
     if (!result) return;
     const timer = setInterval(() => {

@@ -4,6 +4,7 @@ import { fetchJson } from "../../service/api.js";
 import { onCounts } from "../../service/counts.js";
 import { idAfter } from "../../service/ids.js";
 import { listen } from "../../service/photos.js";
+import { batched } from "../../service/reads.js";
 import { may } from "../../service/session.js";
 import { onStream } from "../../service/stream.js";
 import { allSent, undecided } from "./verdicts.js";
@@ -34,11 +35,7 @@ export async function readOne(cause, id) {
 
 /** Call *read* soon after others have decided, photos or reports have come, or one of those that *isShown* has changed. */
 export function onChanges(isShown, read) {
-  let due = 0;
-  function soon() {
-    clearTimeout(due);
-    due = setTimeout(() => allSent().then(read), SOON_MS);
-  }
+  const soon = batched(() => allSent().then(read), SOON_MS);
   // The stream of changes needs the scope "read", which many moderators do not have.
   if (!may("read")) return onCounts(soon);
   const subscriptions = [

@@ -1,12 +1,13 @@
 // The trash view: deleted photos that can still be restored.
 
-import { useFocusFallback, useLoaded, useMount } from "../../parts/hooks.js";
+import { useFocusFallback, useMount, useReader } from "../../parts/hooks.js";
 import { h, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
 import { button } from "../../parts/ui.js";
 import { listen } from "../../service/photos.js";
+import { batched } from "../../service/reads.js";
 import { trashMs } from "../../service/session.js";
 import { onStream } from "../../service/stream.js";
 import { readTrash, TRASH_PAGE } from "../../service/trash.js";
@@ -20,9 +21,8 @@ const TRASH_EVENTS = ["photo.deleted", "photo.restored"];
 export function TrashView({ query }) {
   const terms = readTerms(query);
   const [limit, setLimit] = useState(TRASH_PAGE);
-  const [reads, setReads] = useState(0);
-  const read = () => setReads((count) => count + 1);
-  const { found, error } = useLoaded(() => readOrFail(terms, limit), [limit, reads]) ?? {};
+  const [result, read] = useReader(() => readOrFail(terms, limit), [limit]);
+  const { found, error } = result ?? {};
   const [checked, setChecked] = useState(new Set()); // keys of tiles; they outlive a failed read
   const root = useRef(null);
   const listed = useRef(null);
@@ -65,13 +65,7 @@ async function readOrFail(terms, limit) {
  * unsubscribes.
  */
 function onTrashChanges(isListed, read) {
-  let due = 0;
-  function readSoon() {
-    due ||= setTimeout(() => {
-      due = 0;
-      read();
-    }, REFRESH_DELAY_MS);
-  }
+  const readSoon = batched(read, REFRESH_DELAY_MS);
   // Only loaded photos are reported as changed, and photos in the trash are never loaded.
   const subscriptions = [
     listen((changed) => [...changed].some(({ status }) => status === "deleted") && readSoon()),
@@ -79,6 +73,5 @@ function onTrashChanges(isListed, read) {
   ];
   return () => {
     for (const unsubscribe of subscriptions) unsubscribe();
-    clearTimeout(due);
   };
 }

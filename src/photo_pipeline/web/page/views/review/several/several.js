@@ -9,6 +9,7 @@ import { problemNode } from "../../../parts/problem.js";
 import { keyName, t } from "../../../parts/text.js";
 import { useTitle } from "../../../parts/title.js";
 import { button, classes, emptyView, icon, keyHint, linkButton, toast } from "../../../parts/ui.js";
+import { oneAtATime } from "../../../service/reads.js";
 import { causeFilter } from "../reports.js";
 import { tabs, undoText } from "../tabs.js";
 import { isOpen, open } from "../veil.js";
@@ -25,7 +26,7 @@ export function SeveralView({ query }) {
   const redraw = useRedraw();
   const afterRender = useAfterRender();
   const root = useRef(null);
-  const read = () => state.read(redraw);
+  const read = useMemo(() => oneAtATime(() => state.read().then(redraw)), []);
 
   useTitle(t("review.name"));
   useKeys({

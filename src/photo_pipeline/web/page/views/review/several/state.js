@@ -3,7 +3,7 @@
 import { held } from "../../../service/photos.js";
 import { NEW_WATERMARK, SIMILAR } from "../facts.js";
 import { lookKey } from "../revisions.js";
-import { allSent, recall } from "../verdicts.js";
+import { allSent, recall, undecided } from "../verdicts.js";
 import { awaitsCover, showsOriginal } from "../viewer.js";
 import { readWaiting } from "../waiting.js";
 
@@ -42,7 +42,7 @@ export class SeveralState {
   entries = [];
   isRead = false;
   error = null; // of the latest read
-  #reads = 0;
+  #undos = 0; // a read from before an undo would take its photos off the screen
   /** @type {Map<string, Entry>} The latest entry of each undecided photo, which may leave the grid during a run. */
   #latest = new Map();
 
@@ -51,21 +51,18 @@ export class SeveralState {
     this.cause = cause;
   }
 
-  /** Read the queue, then call *done* unless a later read has begun. */
-  async read(done) {
-    this.#reads += 1;
-    const number = this.#reads;
+  /** Read the queue. Errors are kept in `error`. */
+  async read() {
+    const undos = this.#undos;
     try {
       const items = await readOffered(this.cause);
-      if (number !== this.#reads) return;
+      if (undos !== this.#undos) return; // an undo is followed by a read
       this.#fill(items);
       this.error = null;
     } catch (error) {
-      if (number !== this.#reads) return;
       this.error = error;
     }
     this.isRead = true;
-    done();
   }
 
   /** The entries that were seen before *moment* and are not set aside. */
@@ -84,6 +81,7 @@ export class SeveralState {
   restore(items) {
     const ids = items.map((item) => item.id);
     for (const id of ids) setAside.delete(id);
+    this.#undos += 1;
     const others = this.entries.map(({ item }) => item).filter((item) => !ids.includes(item.id));
     this.#fill([...items.filter((item) => isOffered(item, this.cause)), ...others]);
     this.error = null;
@@ -110,6 +108,7 @@ const looksSame = (one, other) => lookKey(one) === lookKey(other) && one.report_
 
 async function readOffered(cause) {
   await Promise.all([allSent(), recall()]);
+  const begun = performance.now();
   const items = [];
   let next = null;
   for (let page = 0; page < MAX_PAGES && items.length < MAX_PHOTOS && (next || !page); page += 1) {
@@ -117,5 +116,5 @@ async function readOffered(cause) {
     items.push(...found.items.filter((item) => isOffered(item, cause) && !setAside.has(item.id)));
     next = found.next;
   }
-  return items;
+  return undecided(items, begun);
 }

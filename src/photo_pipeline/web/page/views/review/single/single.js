@@ -8,6 +8,7 @@ import { t } from "../../../parts/text.js";
 import { useTitle } from "../../../parts/title.js";
 import { toast } from "../../../parts/ui.js";
 import { isRejected } from "../../../service/photos.js";
+import { oneAtATime } from "../../../service/reads.js";
 import { dismissedKind, isApprovable, isDismissible } from "../choices.js";
 import { coverItem, isCoverable } from "../covering.js";
 import { hasBlocked, sentences, sideEffects } from "../outcome.js";
@@ -35,6 +36,7 @@ export function SingleView({ query, id }) {
   const root = useRef(null);
   const shortcuts = useRef(null);
   const state = useMemo(() => new ReviewState(cause, id), []);
+  const read = useMemo(() => oneAtATime(readQueue), []);
   const item = state.shown;
   const picture = useMemo(() => item && new ShownPicture(redraw), [item && lookKey(item), state.unveiled]);
   const actions = { unveil, approve, approveWithStatement, dismiss, reject, cover, settle, undoDecision, cancel, move };
@@ -45,7 +47,7 @@ export function SingleView({ query, id }) {
   useMount(() => {
     read();
     const isListed = (photoId) => state.items.some((one) => one.id === photoId);
-    return onChanges(isListed, () => root.current && !state.form && read());
+    return onChanges(isListed, () => !state.form && read());
   });
   useLayoutEffect(() => {
     if (state.next) preload(state.next);
@@ -56,16 +58,15 @@ export function SingleView({ query, id }) {
     return () => clearTimeout(timer);
   });
 
-  async function read() {
+  async function readQueue() {
+    if (!root.current) return;
     try {
-      await state.read((gone) => {
-        if (gone && !state.unconfirmed.includes(gone)) toast(t("review.gone", { name: gone.filename }));
-        redraw();
-      });
+      const gone = await state.read();
+      if (gone && !state.unconfirmed.includes(gone)) toast(t("review.gone", { name: gone.filename }));
     } catch (error) {
       state.fail(error);
-      redraw();
     }
+    redraw();
   }
 
   /** With the focus on the picture, Space and Enter decide nothing. */

@@ -2,7 +2,7 @@
 
 import { lookKey } from "../revisions.js";
 import { isOpen } from "../veil.js";
-import { recall, undecided } from "../verdicts.js";
+import { allSent, recall, undecided } from "../verdicts.js";
 import { awaitsCover, showsOriginal } from "../viewer.js";
 import { readOne, readWaiting } from "../waiting.js";
 
@@ -20,7 +20,7 @@ export class ReviewState {
   #at = 0;
   #change = null; // the `id` of the photo that has changed while it was shown, and the `kind` of that change
   #firstId;
-  #reads = 0;
+  #edits = 0; // undos and covers: a read from before one would take it off the screen
 
   /**
    * @param {string} cause Why the photos wait; null for all photos.
@@ -51,19 +51,15 @@ export class ReviewState {
     return this.items[this.#at + 1];
   }
 
-  /**
-   * Read the queue, and call *done* unless a later read has begun. Throws ApiError.
-   * @param {(gone?: Api.ReviewItem) => void} done Gets the photo that was shown, if that has left the queue.
-   */
-  async read(done) {
-    this.#reads += 1;
-    const number = this.#reads;
+  /** @returns {Promise<Api.ReviewItem>} The photo that was shown, if that has left the queue. Throws ApiError. */
+  async read() {
+    const edits = this.#edits;
     const [{ items: first, next, begun, reasons }] = await Promise.all([readWaiting(this.cause), recall()]);
     const wanted = () => this.current?.id ?? this.#firstId;
     const id = wanted();
     const beyond = next && id && !first.some((item) => item.id === id) && (await readOne(this.cause, id));
-    if (number !== this.#reads) return;
-    if (wanted() !== id) return this.read(done); // the moderator has moved on meanwhile
+    const hasMovedOn = wanted() !== id || edits !== this.#edits;
+    if (hasMovedOn) return allSent().then(() => this.read());
     const items = undecided(beyond ? [beyond, ...first] : first, begun);
     const changed = this.complete !== !next || !areSame(items, this.items);
     const index = items.findIndex((item) => item.id === id);
@@ -76,7 +72,7 @@ export class ReviewState {
     this.#moveTo(index < 0 ? this.#at : index);
     this.isRead = true;
     this.error = null;
-    done(gone);
+    return gone;
   }
 
   fail(error) {
@@ -96,6 +92,7 @@ export class ReviewState {
     const queued = { revision, status, cover, public: false, text: [], flagged_lines: [] };
     const isOutdated = (item) => item.id === id && item.revision < revision;
     this.items = this.items.map((item) => (isOutdated(item) ? { ...item, ...queued } : item));
+    this.#edits += 1;
     this.#change = null;
   }
 
@@ -109,6 +106,7 @@ export class ReviewState {
   restore(items) {
     const ids = items.map((item) => item.id);
     this.items = [...items, ...this.items.filter((item) => !ids.includes(item.id))];
+    this.#edits += 1;
     this.error = null;
     this.#moveTo(0);
   }
