@@ -591,6 +591,13 @@ class UnknownDownloadError(PermanentError, http_status=404):
     """
 
 
+class UnknownShareError(PermanentError, http_status=404):
+    """There is no such share, or it has ended.
+
+    Remedy: Use the `id` from `POST /shares`, or create another share.
+    """
+
+
 class UnknownRenditionError(PermanentError, http_status=404):
     """The photo has no rendition with this name.
 

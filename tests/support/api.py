@@ -30,6 +30,7 @@ from photo_pipeline.errors import SearchUnavailableError, TrialUnansweredError
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.running.health.checks import Health
 from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.storage.mongo.access.credentials import MongoShares
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
 from photo_pipeline.storage.mongo.deferred_uploads import MongoDeferredUploads
 from photo_pipeline.storage.mongo.events.deliveries import MongoRetries
@@ -138,6 +139,7 @@ def api_over(
                 photos=world.photos,
                 owners=world.owners,
                 tokens=world.tokens,
+                shares=world.shares or _stub(MongoShares),
                 deliveries=FakeDeliveries(),
                 idempotency=keys or FakeIdempotencyKeys(world.injector),
                 sessions=FakeSessions(),

@@ -19,7 +19,7 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.domain.trace_context import Trace
 from photo_pipeline.metrics import Metrics
 from photo_pipeline.storage.blobs import original_key
-from photo_pipeline.storage.mongo.access.credentials import MongoTokens
+from photo_pipeline.storage.mongo.access.credentials import MongoShares, MongoTokens
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.worker.consumer import StageConsumer
 from photo_pipeline.worker.execution.stage_runner import StageRunner
@@ -143,11 +143,13 @@ class World:
             self.owners = MongoOwners(self.photos.database)
             self.jobs = RealJobs(self.photos.database)
             self.tokens = MongoTokens(self.photos.database)
+            self.shares = MongoShares(self.photos.database)
         else:
             self.photos = FakePhotos(self.injector)
             self.owners = FakeOwners()
             self.jobs = NoJobs()
             self.tokens = FakeTokens()
+            self.shares = None
         self.blobs = FakeBlobs(self.injector)
         self.publisher = FakePublisher(self.injector)
         self.executor = InlineExecutor(stages, injector=self.injector, slow=self.slow)

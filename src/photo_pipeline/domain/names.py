@@ -18,3 +18,5 @@ OWN_PRESETS: Final = "*"
 
 VISITOR: Final = "visitor"
 """The view of a photo that an application may pass on to anybody."""
+GUEST: Final = "guest"
+"""The view of a share that also has private photos, and file names."""

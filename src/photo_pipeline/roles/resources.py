@@ -109,6 +109,7 @@ def mongo_stores(database: Database) -> Stores:
         photos=MongoPhotos(database),
         owners=MongoOwners(database),
         tokens=credentials.MongoTokens(database),
+        shares=credentials.MongoShares(database),
         deliveries=MongoDeliveryLog(database),
         idempotency=MongoIdempotencyKeys(database),
         sessions=credentials.MongoSessions(database),

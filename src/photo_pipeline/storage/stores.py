@@ -6,6 +6,7 @@ from dataclasses import dataclass, fields
 from photo_pipeline.storage.delivery_log import DeliveryLog
 from photo_pipeline.storage.mongo.access.credentials import (
     MongoSessions,
+    MongoShares,
     MongoTokens,
     MongoUploadUrls,
 )
@@ -34,6 +35,7 @@ class ScopedStores:
     photos: ScopedPhotos
     owners: MongoOwners
     tokens: MongoTokens
+    shares: MongoShares
     deliveries: DeliveryLog
     idempotency: MongoIdempotencyKeys
     sessions: MongoSessions

@@ -1,11 +1,13 @@
 """The URL at which clients reach the API."""
 
 from dataclasses import dataclass, field, replace
+from datetime import datetime
+from math import ceil
 from typing import Final, Self
 
 from yarl import URL
 
-from photo_pipeline.urls.signed_urls import Signer
+from photo_pipeline.urls.signed_urls import SignedShare, Signer
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,6 +36,11 @@ class PublicUrl:
     def signing_private(self) -> Self:
         """Return this URL for a reader who gets signed URLs for private photos too."""
         return replace(self, signer=replace(self.signer, signs_private=True))
+
+    def for_share(self, share_id: str, expires_at: datetime) -> Self:
+        """Return this URL for the reader of a share, whose signed URLs end with the share."""
+        share = SignedShare(share_id, ceil(expires_at.timestamp()))
+        return replace(self, signer=replace(self.signer, share=share))
 
     def http(self, path: str) -> str:
         return self.text + path

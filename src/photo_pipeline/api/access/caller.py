@@ -18,6 +18,7 @@ from typing import Final
 from photo_pipeline.api.access.api_keys.key_limits import UNLIMITED, KeyLimits
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.domain.actor import Actor
+from photo_pipeline.domain.shares import Share
 from photo_pipeline.text.user_input import parse_word, split_list
 
 
@@ -37,7 +38,7 @@ class Caller:
 
     ``name`` is the name of a key or, if ``person`` is true, of a user whom a proxy has
     authenticated. A key may have ``limits``. A token acts for an ``end_user``, with the name,
-    ``key_id`` and limits of the caller that issued it.
+    ``key_id`` and limits of the caller that issued it. The token of a ``share`` has no scopes.
     """
 
     name: str | None
@@ -47,6 +48,7 @@ class Caller:
     end_user: EndUser | None = None
     key_id: str | None = None
     is_banned: bool = False  # a ban of its owner has reduced the token's scopes
+    share: Share | None = None
 
     @property
     def actor(self) -> Actor:

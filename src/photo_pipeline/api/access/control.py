@@ -35,8 +35,16 @@ from photo_pipeline.api.access.keyless import KeylessAccess
 from photo_pipeline.api.access.proxies import TrustedProxies
 from photo_pipeline.api.access.request_log import log_actor
 from photo_pipeline.api.access.rules import PUBLIC, READ, Rule, rule_of
+from photo_pipeline.api.access.shares import (
+    SHARE_PREFIX,
+    SHARES,
+    has_issuer,
+    share_caller,
+    share_id_of,
+)
 from photo_pipeline.domain.names import VISITOR
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.shares import Share
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.errors import (
     AccessError,
@@ -59,6 +67,8 @@ RECHECK_INTERVAL_S: Final = 300.0  # a stream is checked this often even if no p
 MAX_PROXY_STREAM_S: Final = 900.0  # then a user behind an authenticating proxy must reconnect
 KEY_HEADER: Final = "X-API-Key"
 _BEARER: Final = "bearer"
+TOKEN_PREFIXES: Final = (TOKEN_PREFIX, SHARE_PREFIX)
+ONLY_LISTS: Final = "the token of a share opens only GET /photos"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -102,6 +112,8 @@ def public_url_for(request: web.Request) -> PublicUrl:
     its responses on. So an endpoint that does not call this function is safe.
     """
     public_url = request.app[PUBLIC_URL]
+    if share := caller_of(request).share:
+        return public_url.for_share(share.id, share.expires_at)
     if is_from_back_end(request):
         return public_url
     return public_url.signing_private()
@@ -127,9 +139,15 @@ async def identify(request: web.Request) -> Caller:
     """
     caller = await _identify(request)
     if _asks_for_visitor_view(request) and caller is not UNKNOWN:
-        caller = replace(caller, limits=replace(caller.limits, view=VISITOR))
+        caller = _as_visitor(caller)
     log_actor(request, caller.actor)
     return caller
+
+
+def _as_visitor(caller: Caller) -> Caller:
+    if caller.share:
+        return share_caller(caller.share.model_copy(update={"view": VISITOR}))
+    return replace(caller, limits=replace(caller.limits, view=VISITOR))
 
 
 def _asks_for_visitor_view(request: web.Request) -> bool:
@@ -164,12 +182,25 @@ async def _identify(request: web.Request) -> Caller:
 
 async def authenticate(request: web.Request, secret: str) -> Caller:
     """Return the caller that has this key or token, or raise NotAuthenticatedError."""
+    if secret.startswith(SHARE_PREFIX):
+        if share := await find_share(request, share_id_of(secret)):
+            return share_caller(share)
+        raise NotAuthenticatedError("the token is not valid, or its share has ended")
     if caller := await _find_caller(request, digest_of(secret)):
         log_actor(request, caller.actor)
         return caller
     if secret.startswith(TOKEN_PREFIX):
         raise NotAuthenticatedError("the token is not valid, or has expired")
     raise NotAuthenticatedError("the key is not valid" if secret else "the request has no key")
+
+
+async def find_share(request: web.Request, share_id: str) -> Share | None:
+    """Return the share, or None if it is unknown or has ended in any way."""
+    access = request.app[ACCESS]
+    share = await request.app[SHARES].find(share_id)
+    if share and access.enabled and not has_issuer(share, access.keyring):
+        return None
+    return share
 
 
 async def _caller_of_session(request: web.Request) -> Caller | None:
@@ -194,13 +225,13 @@ async def _find_caller(request: web.Request, digest: bytes) -> Caller | None:
 
 
 def sent_token(request: web.Request) -> str | None:
-    """Return the owner's token from a header, or from the query of a GET.
+    """Return the token of an owner or a share from a header, or from the query of a GET.
 
     The query is for WebSockets, EventSource and links on other sites, which cannot set headers.
     """
     in_query = request.query.get(TOKEN, "") if request.method == hdrs.METH_GET else ""
     for sent in (sent_key(request.headers), in_query):
-        if sent.startswith(TOKEN_PREFIX):
+        if sent.startswith(TOKEN_PREFIXES):
             return sent
     return None
 
@@ -302,11 +333,15 @@ async def authorize_by(rule: Rule, request: web.Request, handler: Handler) -> we
     signature_error = _signature_error(request) if is_signed else None
     has_valid_signature = is_signed and signature_error is None
     accepted_scopes = PUBLIC.scopes if has_valid_signature else rule.scopes
-    # If no scope is needed, identify the caller only if it sends an owner's token. Do not look up
-    # the session, because a browser sends its cookie with every request for a picture.
+    # If no scope is needed, identify the caller only if it sends a token. Do not look up the
+    # session, because a browser sends its cookie with every request for a picture.
     if not accepted_scopes and not (rule.for_owners and sent_token(request)):
         return await handler(request)
     caller = await identify(request)
+    if caller.share and accepted_scopes:
+        if not rule.for_shares:
+            raise MissingScopeError(ONLY_LISTS)
+        return await _call_as(caller, request, handler)
     if caller.owner and not rule.for_owners:
         raise MissingScopeError("this endpoint is not made for owners: it needs a key, not a token")
     lacks_scope = bool(accepted_scopes) and not caller.scopes & accepted_scopes
@@ -382,6 +417,10 @@ def seconds_left(request: web.Request) -> int:
 
     Raises InvalidSignatureError or SignatureExpiredError.
     """
+    return request.app[PUBLIC_URL].signer.seconds_left(picture_path(request), request.query)
+
+
+def picture_path(request: web.Request) -> str:
+    """Return the path that the signature of a picture's URL covers."""
     match = request.match_info
-    path = f"/photos/{match['id']}/{match.get('rendition', ORIGINAL)}"
-    return request.app[PUBLIC_URL].signer.seconds_left(path, request.query)
+    return f"/photos/{match['id']}/{match.get('rendition', ORIGINAL)}"

@@ -19,6 +19,7 @@ class Rule:
     by_signature: bool = False  # a signed URL is accepted instead of a scope
     for_owners: bool = False  # an owner's token is accepted if it has one of the scopes
     for_visitors: bool = False  # the endpoint obeys ``view=visitor``, or reads no stored photo
+    for_shares: bool = False  # a share's token is accepted; the endpoint obeys ``Caller.share``
 
 
 def for_owners(rule: Rule) -> Rule:
@@ -29,6 +30,11 @@ def for_owners(rule: Rule) -> Rule:
 def for_visitors(rule: Rule) -> Rule:
     """Return a copy of *rule* that also accepts the view for visitors."""
     return replace(rule, for_visitors=True)
+
+
+def for_shares(rule: Rule) -> Rule:
+    """Return a copy of *rule* that also accepts the tokens of shares."""
+    return replace(rule, for_shares=True)
 
 
 PUBLIC: Final = Rule()

@@ -39,6 +39,7 @@ MODULES: Final = (
     "pictures.downloads",
     "owners",
     "tokens",
+    "shares",
     "moderation.reports",
     "moderation.queue",
     "moderation.deciding",

@@ -9,8 +9,14 @@ from photo_pipeline import errors
 from photo_pipeline.api.access import browser_sessions
 from photo_pipeline.api.access.api_keys.keys import digest_of
 from photo_pipeline.api.access.caller import Caller, Scope
-from photo_pipeline.api.access.control import ACCESS, authenticate, identify, sent_key
-from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX
+from photo_pipeline.api.access.control import (
+    ACCESS,
+    ONLY_LISTS,
+    TOKEN_PREFIXES,
+    authenticate,
+    identify,
+    sent_key,
+)
 from photo_pipeline.api.access.end_users.visible_fields import visible
 from photo_pipeline.api.access.rules import PUBLIC
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
@@ -72,11 +78,13 @@ async def begin_session(request: web.Request) -> web.Response:
     access = request.app[ACCESS]
     body = await read_body(request, SessionBody)
     secret = (body.key or "").strip() or sent_key(request.headers)
-    is_token = secret.startswith(TOKEN_PREFIX)
+    is_token = secret.startswith(TOKEN_PREFIXES)
     if not access.enabled and not is_token:  # without access control, only tokens get a session
         caller = await identify(request)
         return _response(request, caller)
     caller = await authenticate(request, secret)
+    if caller.share:
+        raise errors.MissingScopeError(ONLY_LISTS)
     response = _response(request, caller)
     await browser_sessions.begin_session(request, response, access.sessions, digest_of(secret))
     if is_token:  # end the token's oldest sessions if it has too many
@@ -121,7 +129,7 @@ API_DOCS[begin_session] = EndpointDoc(
     "WebSockets, an `EventSource` and pictures. Send the key or token in the body, or in a "
     f"header as with other requests. The session lasts {SESSION_LIFETIME // timedelta(hours=1)} "
     "hours, but ends earlier if the key is removed or the browser sends another key. With HTTPS "
-    f"the cookie is called `{browser_sessions.SECURE_COOKIE}`.",
+    f"the cookie is called `{browser_sessions.SECURE_COOKIE}`. A share's token gets `403`.",
     body=json_body(SessionBody, BODY_BYTES, required=False, a_key={"key": "photo_…"}),
     responses={
         200: Response(
@@ -130,7 +138,7 @@ API_DOCS[begin_session] = EndpointDoc(
             {**NO_STORE, **_cookie("Missing without keys.", "…", required=False)},
         )
     },
-    errors=(errors.NotAuthenticatedError, errors.StoreUnavailableError),
+    errors=(errors.NotAuthenticatedError, errors.MissingScopeError, errors.StoreUnavailableError),
 )
 API_DOCS[end_session] = EndpointDoc(
     "End the session and remove its cookie. Without a session nothing happens.",

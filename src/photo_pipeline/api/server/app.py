@@ -15,6 +15,7 @@ from photo_pipeline.api.access.end_users.owner_slots import OWNER_SLOTS, OwnerSl
 from photo_pipeline.api.access.end_users.owner_tokens import IS_BANNED, TOKENS
 from photo_pipeline.api.access.end_users.upload_tokens import KEYRING, UPLOAD_URLS
 from photo_pipeline.api.access.rules import RULES
+from photo_pipeline.api.access.shares import SHARES
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.endpoints.uploads.tus import set_tus_headers
 from photo_pipeline.api.http.opening_queue import OPENING_QUEUE, OpeningQueue
@@ -71,6 +72,7 @@ def make_app(
     app[UPLOAD_URLS] = services.stores.upload_urls
     app[KEYRING] = app[ACCESS].keyring
     app[TOKENS] = services.stores.tokens
+    app[SHARES] = services.stores.shares
     app[IS_BANNED] = services.all_stores.owners.is_banned
     app[CREDENTIAL_POLLS] = CredentialPolls(access.keyring, access.sessions, services.all_stores)
     app[SERVICES] = services

@@ -98,6 +98,8 @@ ADMITTED = {
     "PUT /owners/{owner}": OPERATORS,
     "DELETE /owners/{owner}": OPERATORS,
     "POST /tokens": (UPLOADERS - VISITORS) | READERS | EDITORS,
+    "POST /shares": READERS,
+    "DELETE /shares/{id}": READERS,
     # Moderation
     "POST /photos/{id}/reports": REVIEWERS | OPERATORS,
     "GET /review": REVIEWERS,

@@ -131,6 +131,8 @@ def _add_security(described: Json, access: Rule) -> None:
     described["security"] = [{_KEY: [scope, *extra_scopes]} for scope in scopes]  # one is enough
     if access.for_owners:
         described["description"] += " An owner's token is accepted, for that owner's photos."
+    if access.for_shares:
+        described["description"] += " A share's token is accepted, for the share's photos."
     if access.by_signature:
         described["description"] += " A signed URL needs no scope."
         described["security"].append({})  # in OpenAPI, {} means "no credentials"

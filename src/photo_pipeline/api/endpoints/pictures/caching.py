@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from typing import Final, assert_never
 
+from photo_pipeline.domain.shares import Share
 from photo_pipeline.http.cache_policy import PRIVATE_NO_CACHE, PRIVATE_NO_STORE, CachePolicy
 from photo_pipeline.settings import HttpSettings
 
@@ -38,7 +39,14 @@ class ByKey:
     """Only the caller's API key, token or session allows the request."""
 
 
-Grant = Public | BySignature | ByKey
+@dataclass(frozen=True, slots=True)
+class ByShare:
+    """The signed URL of a share allows the request. Closing the share must end that at once."""
+
+    share: Share
+
+
+Grant = Public | BySignature | ByKey | ByShare
 
 
 def rendition_cache(
@@ -52,7 +60,7 @@ def rendition_cache(
     match grant:
         case Public():
             policy = PLAIN_CACHE if requested is None else VERSIONED_CACHE
-        case ByKey() | BySignature(left_s=0):
+        case ByKey() | ByShare() | BySignature(left_s=0):
             return PRIVATE_CACHE
         case BySignature(left_s):
             max_age_s = min(max_age_s, left_s)

@@ -16,7 +16,9 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.control import (
     caller_of,
     comes_from_visitor,
+    find_share,
     has_key_to_read,
+    picture_path,
     seconds_left,
 )
 from photo_pipeline.api.access.rules import EDIT, PUBLIC, READ_OR_SIGNED, REVIEW, for_owners
@@ -32,6 +34,7 @@ from photo_pipeline.api.endpoints.pictures.caching import (
     STALE_MAX_AGE_S,
     VERSIONED_CACHE,
     ByKey,
+    ByShare,
     BySignature,
     gated_cache,
     signed_cache,
@@ -54,8 +57,9 @@ from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE
 from photo_pipeline.domain.pictures.on_demand import WIDTHS
 from photo_pipeline.domain.removal.trash import require_restorable, thumbnail_of, undeleted
 from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.storage.blobs import is_size
-from photo_pipeline.urls.signed_urls import EXPIRY, SIGNATURE
+from photo_pipeline.urls.signed_urls import EXPIRY, SHARE, SIGNATURE
 
 log = structlog.get_logger()
 
@@ -175,6 +179,7 @@ async def _find_picture(request: web.Request, served: Served, lookup: Lookup) ->
         lookup=lookup,
         stale=served.stale,
         is_visitor=partial(comes_from_visitor, request, served.photo.owner),
+        check_share=partial(_check_share, request, served),
     )
     return await find_picture(picture_request, served.photo.existing())
 
@@ -223,6 +228,26 @@ async def _check_credentials(request: web.Request, served: Served) -> BySignatur
         raise
 
 
+async def _check_share(request: web.Request, served: Served) -> ByShare | None:
+    """Return the grant if the URL has the signature of a share, and otherwise None.
+
+    Raises InvalidSignatureError or SignatureExpiredError unless that share shows the photo.
+    """
+    share_id = request.query.get(SHARE)
+    if share_id is None:
+        return None
+    try:
+        request.app[PUBLIC_URL].signer.seconds_left(picture_path(request), request.query, share_id)
+    except errors.InvalidSignatureError:
+        return None  # a site may have added such a parameter to an ordinary URL
+    if served.stale:
+        raise errors.StoreUnavailableError(NEEDS_PRIMARY)
+    share = await find_share(request, share_id)
+    if share is None or not share.shows(served.photo):
+        raise errors.InvalidSignatureError("the share has ended, or does not show this photo")
+    return ByShare(share)
+
+
 _HELD: Final = (errors.WithheldError, errors.HeldError, errors.AwaitingDetectionError)
 _NOT_YET: Final = (errors.NotReadyError, errors.OverloadedError)
 _DATES_NOTE: Final = "`If-Modified-Since` and other date conditions are ignored; use `ETag`."
@@ -263,11 +288,13 @@ API_DOCS[get_rendition] = EndpointDoc(
     "By default, other requests are redirected to its watermarked copy.\n\n"
     "If the preset requires a signed URL for the rendition, its `url` is valid for a limited "
     f"time and has the parameters `{EXPIRY}` and `{SIGNATURE}`. Requests with the `read` scope "
-    f"need no signature. {_DATES_NOTE}",
+    f"need no signature. A guest's `url` also has `{SHARE}`, and works while that share shows the "
+    f"photo. {_DATES_NOTE}",
     parameters=(
         ID,
         in_path("rendition", "The rendition's name, or a size.", "1280"),
         in_query(VERSION, "The version from the `url` in the status document.", TEXT),
+        in_query(SHARE, "The share's id, in the signed URL of a guest.", TEXT),
         *_SIGNED_URL_PARAMETERS,
         *description.CONDITIONAL_HEADERS,
     ),

@@ -1,8 +1,8 @@
 """Find the stored file of a picture, if the client may have it.
 
-A *grant* says what authorizes the request: the picture is public, or there is a signature or a key.
-A *reserved* picture always needs a signature or a key. A *manifest* is the file with the Content
-Credentials of a rendition.
+A *grant* says what authorizes the request: the picture is public, or there is a signature, a key
+or a share. A *reserved* picture always needs a signature or a key. A *manifest* is the file with
+the Content Credentials of a rendition.
 """
 
 from collections.abc import Awaitable, Callable
@@ -16,6 +16,7 @@ from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.api.endpoints.pictures.caching import (
     PRIVATE_CACHE,
     ByKey,
+    ByShare,
     BySignature,
     Grant,
     Public,
@@ -55,6 +56,10 @@ async def _never() -> bool:
     return False
 
 
+async def _no_share() -> None:
+    return None
+
+
 @dataclass(frozen=True, slots=True)
 class PictureRequest:
     """A request for the picture *name*: ``original``, a rendition or an on-demand size.
@@ -62,7 +67,8 @@ class PictureRequest:
     *check_credentials* authorizes the request for a picture that is not public, or raises
     InvalidSignatureError or SignatureExpiredError. *accepted* is the ``Accept`` header. *stale* is
     true if the photo was not read from the primary of MongoDB. If *is_visitor* returns true, the
-    request for a clean rendition is redirected to the watermarked copy.
+    request for a clean rendition is redirected to the watermarked copy. *check_share* is like
+    *check_credentials*, but returns None unless the URL is that of a share.
     """
 
     request: web.Request
@@ -72,6 +78,7 @@ class PictureRequest:
     lookup: sizing.Lookup = sizing.Lookup.WAIT
     stale: bool = False
     is_visitor: Callable[[], Awaitable[bool]] = _never
+    check_share: Callable[[], Awaitable[ByShare | None]] = _no_share
 
 
 async def find_picture(wanted: PictureRequest, photo: Photo) -> StoredFile:
@@ -82,10 +89,19 @@ async def find_picture(wanted: PictureRequest, photo: Photo) -> StoredFile:
     name = wanted.name.removesuffix(_MANIFEST_SUFFIX)
     rendition = photo.rendition(name)
     grant = await _authorize(wanted, photo, name, rendition.stage if rendition else None)
+    file = await _find_granted(wanted, photo, rendition, grant)
+    if isinstance(grant, ByShare):
+        return replace(file, may_redirect=False, reserved_rendition=None)
+    return file
+
+
+async def _find_granted(
+    wanted: PictureRequest, photo: Photo, rendition: Rendition | None, grant: Grant
+) -> StoredFile:
     if rendition is None:
         if file := await _find_size(wanted, photo, grant):
             return file
-        raise await _missing_rendition(wanted, photo, name)
+        raise await _missing_rendition(wanted, photo, wanted.name.removesuffix(_MANIFEST_SUFFIX))
     if wanted.name.endswith(_MANIFEST_SUFFIX):
         return _find_manifest(wanted.request, photo, rendition, grant)
     return _find_rendition(wanted.request, photo, rendition, grant)
@@ -112,6 +128,8 @@ def _find_rendition(
     public_url = request.app[PUBLIC_URL]
     if rendition.credentials and isinstance(grant, BySignature):
         public_url = public_url.signing_private()  # the client has no key for the manifest
+    elif rendition.credentials and isinstance(grant, ByShare):
+        public_url = public_url.for_share(grant.share.id, grant.share.expires_at)
     url = sidecar_url(photo, rendition, public_url)
     return replace(file, manifest_url=url) if url else file
 
@@ -182,7 +200,9 @@ async def _authorize(wanted: PictureRequest, photo: Photo, name: str, stage: str
     match access:
         case Access.PUBLIC:
             return Public()
-        case Access.SIGNED | Access.RESERVED:
+        case Access.SIGNED:
+            return await wanted.check_share() or await wanted.check_credentials()
+        case Access.RESERVED:
             return await wanted.check_credentials()
         case Access.REDIRECTED:
             await _redirect_visitor(wanted, photo)

@@ -52,7 +52,8 @@ async def send_file(request: web.Request, file: StoredFile) -> web.StreamRespons
     if not_modified(request, file.sha256):
         headers = {hdrs.ETAG: f'"{file.sha256}"', **file.vary}
         return with_policy(web.Response(status=304, headers=headers), file.cache)
-    storage_links = services.picture_links  # set if clients are redirected to the storage
+    # The links are set if clients are redirected to the storage.
+    storage_links = services.picture_links if file.may_redirect else None
     is_head = request.method == hdrs.METH_HEAD
     is_unverified = file.size == UNKNOWN_SIZE  # an on-demand size that may not exist yet
     # HEAD never reads the file, so look it up now. Also look up an unverified file before a

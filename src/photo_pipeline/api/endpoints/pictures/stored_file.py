@@ -37,6 +37,7 @@ class StoredFile:
     by_accept: bool = False  # the Accept header has chosen the format
     is_stand_in: bool = False  # the file replaces an on-demand size that was not ready in time
     reserved_rendition: str | None = None  # suggested if the file is smaller than requested
+    may_redirect: bool = True  # the client may get a link to the storage, which cannot be revoked
 
     @property
     def link(self) -> dict[str, str]:

@@ -1,5 +1,6 @@
-"""Store the credentials that expire: tokens, sessions, upload URLs and download links."""
+"""Store the credentials that expire: tokens, shares, sessions, upload URLs and download links."""
 
+import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Annotated, Any, Final
@@ -9,6 +10,7 @@ from pymongo import ASCENDING, IndexModel
 
 from photo_pipeline.domain.names import DEFAULT_PRESET
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.shares import Share
 from photo_pipeline.storage.mongo import client
 
 SESSION_LIFETIME: Final = timedelta(hours=12)  # a working day
@@ -16,6 +18,9 @@ SESSION_LIFETIME: Final = timedelta(hours=12)  # a working day
 MAX_SESSIONS_PER_TOKEN: Final = 100
 
 MAX_DOWNLOADS_PER_OWNER: Final = 100
+
+SHARE_ID_DIGITS: Final = 32  # of the SHA-256 of its token; 128 bits cannot be brute-forced
+_SHARE_ID: Final = re.compile(f"[0-9a-f]{{{SHARE_ID_DIGITS}}}")
 
 EXPIRED_URL_RETENTION: Final = timedelta(days=1)
 """An expired upload URL is kept for this long. Its token still gives access to the photo's status,
@@ -92,6 +97,36 @@ class MongoTokens:
     async def existing(self, digests: Sequence[str]) -> Mapping[str, bool]:
         """Return True for each token that ``find`` would return."""
         return await _existing(self._collection, digests, "expires_at", timedelta())
+
+
+class MongoShares:
+    """The shares, until they end."""
+
+    def __init__(self, database: client.Database) -> None:
+        self._collection = database["shares"]
+
+    async def ensure_indexes(self) -> None:
+        await client.expire(self._collection, "expires_at", timedelta())
+        await client.create_indexes(self._collection, [IndexModel("owner")])
+
+    async def add(self, share: Share) -> None:
+        with client.mongo_errors():
+            await self._collection.insert_one(share.model_dump(by_alias=True))
+
+    async def find(self, share_id: str) -> Share | None:
+        """Return a share, or None if it is unknown, expired or removed."""
+        if not _SHARE_ID.fullmatch(share_id):
+            return None
+        found = await _find_unexpired(self._collection, share_id, "expires_at", timedelta())
+        return None if found is None else Share.model_validate(found)
+
+    async def remove(self, share_id: str) -> bool:
+        """Remove a share; return whether ``find`` would have returned it."""
+        if await self.find(share_id) is None:
+            return False
+        with client.mongo_errors():
+            await self._collection.delete_one({"_id": share_id})
+        return True
 
 
 class MongoSessions:

@@ -22,7 +22,7 @@ class MongoOwners:
     def __init__(self, database: Database) -> None:
         self._collection = database["owners"]
         self._revocations = database["revocations"]
-        self._credentials = database["tokens"], database["upload_addresses"]
+        self._credentials = database["tokens"], database["shares"], database["upload_addresses"]
         self._former_logos = FormerLogos(database)
         self._usage = OwnerUsage(database)
         self.reserve = self._usage.reserve
@@ -129,9 +129,10 @@ class MongoOwners:
             await self._usage.check(found, replacement_of(size) if replaces else upload_of(size))
 
     async def revoke(self, owner: str) -> None:
-        """Revoke the owner's tokens, sessions, streams, upload URLs and uploads; idempotent.
+        """Revoke the owner's tokens, shares, sessions, streams, upload URLs and uploads.
 
-        An upload that is already being stored continues; ``busy`` is true until it ends.
+        This is idempotent. An upload that is already being stored continues; ``busy`` is true until
+        it ends.
         """
         with client.mongo_errors():
             for collection in self._credentials:

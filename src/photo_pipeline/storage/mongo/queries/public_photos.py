@@ -79,10 +79,16 @@ _IGNORES_PALETTE: Final[Document] = {
     f"stages.{DETECT}.facts.{WIDENED_PALETTE}": {"$exists": False},
 }
 
-_IS_PUBLIC: Final[Document] = {
+HAS_UNRESTRICTED_RENDITION: Final[Document] = {
     "moderation.verdict": {"$in": [None, *sorted(RELEASED)]},
-    "$nor": [{"private": True}, _IS_SIGNED, _IGNORES_EDIT, _IGNORES_PALETTE],
+    "$nor": [_IGNORES_EDIT, _IGNORES_PALETTE],
     "$expr": _HAS_PUBLIC_STAGE,
+}
+"""The access of some rendition is PUBLIC or SIGNED."""
+
+_IS_PUBLIC: Final[Document] = {
+    "$nor": [{"private": True}, _IS_SIGNED],
+    "$and": [HAS_UNRESTRICTED_RENDITION],
 }
 
 
