@@ -30,6 +30,7 @@ from photo_pipeline.domain.search.terms import SearchTerms
 from photo_pipeline.domain.stage import (
     ALT_TEXT,
     ANIMATED,
+    DELIVERY,
     ORIGINAL,
     STAGE_FLAGS,
     WIDENED_PALETTE,
@@ -128,6 +129,13 @@ class Rendition(_Facts):
     edits: tuple[Edit, ...] = Field((), exclude_if=lambda edits: not edits)
     credentials: Credentials | None = Field(None, exclude_if=lambda signed: signed is None)
     in_srcset: bool = Field(default=False, exclude_if=lambda shown: not shown)
+    crc32: int | None = Field(None, exclude_if=lambda crc: crc is None)
+    """The checksum that a ZIP file needs. Only the rendition of ``resize.delivery`` has it."""
+
+    @property
+    def is_delivery(self) -> bool:
+        """Whether ``resize.delivery`` has made it. The name alone could be that of any size."""
+        return self.crc32 is not None
 
     @property
     def files(self) -> Mapping[str, tuple[int, str]]:
@@ -522,6 +530,11 @@ class Photo(OriginalFile):
         """Return the rendition *name*, or None if it does not exist (yet)."""
         return next((r for r in self.renditions if r.name == name), None)
 
+    @property
+    def delivery(self) -> Rendition | None:
+        """The rendition that ``resize.delivery`` has made, possibly with an earlier preset."""
+        return next((r for r in self.renditions if r.is_delivery), None)
+
     def existing(self) -> Self:
         """Return this photo; raise PhotoDeletedError if it is only a tombstone."""
         if self.status is PhotoStatus.DELETED:
@@ -554,6 +567,9 @@ class Photo(OriginalFile):
         if self.held or self._shows_unjudged_parts(name):
             return Access.HELD
         restriction = self.preset.restriction(name, stage)
+        if name == DELIVERY and self.delivery:  # it shows as much as the original
+            of_original = self.preset.restriction(ORIGINAL)
+            restriction = max(restriction, of_original, Restriction.REDIRECTED)
         if restriction is Restriction.WITHHELD or self._ignores_edit(name) or self._ignores_palette:
             return Access.WITHHELD
         if restriction is Restriction.RESERVED:

@@ -16,6 +16,8 @@ from photo_pipeline.domain.receipt import Receipt
 
 ORIGINAL: Final = "original"
 """Picture name of the uploaded file, for ``Stage.reads``."""
+DELIVERY: Final = "delivery"
+"""The rendition that ``resize.delivery`` adds. No stage may read it."""
 
 # Keys of facts that the pipeline itself uses.
 TIMINGS: Final = "timings_ms"

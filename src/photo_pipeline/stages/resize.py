@@ -1,6 +1,7 @@
 """Make the renditions of a photo: its sizes, formats and crops."""
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any, Final
 
 from photo_pipeline.detectors import models
@@ -8,7 +9,7 @@ from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.domain.facts.resize import ResizeFacts
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.stage import ORIGINAL, Output, Stage, Subject
+from photo_pipeline.domain.stage import DELIVERY, ORIGINAL, Output, Stage, Subject
 from photo_pipeline.domain.texts.fields import with_texts
 
 CROP_VERSION: Final = "6"
@@ -20,20 +21,29 @@ METADATA_GROUPS: Final = frozenset({"caption", "keywords", "camera", "capture_ti
 
 def resize(inputs: Mapping[str, bytes], parameters: ResizeParameters) -> Output:
     """Make the renditions of the original, and facts about it: see ``transforms/resize.py``."""
+    from photo_pipeline.transforms import delivery
     from photo_pipeline.transforms import resize as work
 
     if parameters.framing_only:
         return work.find_framing(inputs[ORIGINAL], parameters)
     texts_file = inputs[parameters.texts_from] if parameters.texts_from else None
-    return work.resize(inputs[ORIGINAL], parameters, texts_file)
+    output = work.resize(inputs[ORIGINAL], parameters, texts_file)
+    if not parameters.delivery:
+        return output
+    delivered = delivery.deliver(inputs[ORIGINAL], parameters)
+    return replace(output, pictures=(*output.pictures, delivered))
 
 
 def check(
     inputs: Mapping[str, bytes], outputs: Mapping[str, bytes], parameters: ResizeParameters
 ) -> dict[str, Receipt]:
+    from photo_pipeline.transforms import delivery
     from photo_pipeline.transforms import resize as work
 
-    return work.check(inputs[ORIGINAL], outputs, parameters)
+    receipts = work.check(inputs[ORIGINAL], outputs, parameters)
+    if parameters.delivery and DELIVERY in outputs:
+        receipts[DELIVERY] = delivery.check(inputs[ORIGINAL], outputs[DELIVERY], parameters)
+    return receipts
 
 
 def _reads(parameters: ResizeParameters) -> tuple[str, ...]:
@@ -41,6 +51,7 @@ def _reads(parameters: ResizeParameters) -> tuple[str, ...]:
 
 
 def _warm() -> None:
+    import photo_pipeline.transforms.delivery
     import photo_pipeline.transforms.resize  # noqa: F401
     from photo_pipeline.detectors.faces import prefetch
 
@@ -91,7 +102,7 @@ STAGE: Final = Stage(
     parameters=ResizeParameters,
     transform=resize,
     reads=_reads,
-    writes=lambda parameters: parameters.names,
+    writes=lambda parameters: parameters.all_names,
     for_photo=_for_photo,
     ingredients=_ingredients,
     complete=_facts_are_current,

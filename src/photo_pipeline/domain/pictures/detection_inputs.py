@@ -28,7 +28,7 @@ def needs_original(stage: str, photo: Photo) -> bool:
     looked_for_map = keeps_hdr(photo.preset.stages) and any(
         max(each.width, each.height) >= MIN_HDR_SIDE
         for each in photo.renditions
-        if each.stage == RESIZE
+        if each.stage == RESIZE and not each.is_delivery
     )
     # If `resize` finds a gain map but has to drop it, it may record a note instead of HDR.
     has_no_map = looked_for_map and photo.run == 1 and not facts.is_hdr and not facts.has_notes

@@ -13,7 +13,7 @@ from photo_pipeline.domain.presets.keys import Internal
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, RenditionParameters, Side
 from photo_pipeline.domain.presets.validation import IN_PRESETS_FILE
-from photo_pipeline.domain.stage import Box, Parameters
+from photo_pipeline.domain.stage import DELIVERY, Box, Parameters
 
 MAX_FACES: Final = 100
 MAX_TOLERANCE: Final = 0.1
@@ -38,7 +38,7 @@ class ResizeParameters(Parameters):
     decoding at 1/2, 1/4 or 1/8 scale saves about a third of the time of resizing. Renditions with
     `fit = "fill"` are always exact.
     """
-    # These three omit their defaults, so that older preset versions and recipe hashes stay valid.
+    # These four omit their defaults, so that older preset versions and recipe hashes stay valid.
     hdr: bool = Field(default=True, exclude_if=lambda hdr: hdr)
     """Whether JPEGs of 640 px or more keep the gain map of an HDR photo."""
     wide_gamut: bool = Field(default=False, exclude_if=lambda wide: not wide)
@@ -46,6 +46,9 @@ class ResizeParameters(Parameters):
     sharpen: Annotated[float, Field(ge=0, le=1)] = Field(0, exclude_if=lambda amount: not amount)
     """How much to sharpen the renditions and on-demand sizes of a photograph that is scaled down:
     0.5 looks natural, and 1 is strong. See docs/reference/presets.md."""
+    delivery: bool = Field(default=False, exclude_if=lambda delivery: not delivery)
+    """Adds the rendition `delivery`, for download links: the photo at its full size, with only the
+    metadata that renditions keep. It is never public. See docs/reference/presets.md."""
     metadata: MetadataParameters = MetadataParameters()
     """Which metadata the renditions keep."""
     focal_point: tuple[Fraction, Fraction] | None = None
@@ -98,9 +101,9 @@ class ResizeParameters(Parameters):
 
     @model_validator(mode="after")
     def _unique_names(self) -> Self:
-        names = self.names
-        if not names:
+        if not self.names:
             raise ValueError("no renditions to make: set sizes or renditions")
+        names = self.all_names
         if len(set(names)) < len(names):
             raise ValueError(f"each rendition needs its own name: {', '.join(names)}")
         return self
@@ -113,6 +116,11 @@ class ResizeParameters(Parameters):
     @property
     def names(self) -> tuple[str, ...]:
         return tuple(rendition.name for rendition in self.wanted)
+
+    @property
+    def all_names(self) -> tuple[str, ...]:
+        """The ``names`` of the wanted renditions, and ``delivery``."""
+        return (*self.names, DELIVERY) if self.delivery else self.names
 
     @property
     def crops(self) -> bool:

@@ -51,6 +51,10 @@ def keeps_wide_gamut(stages: StoredStages) -> bool:
     return bool(stages.get("resize", {}).get("wide_gamut"))
 
 
+def makes_delivery(stages: StoredStages) -> bool:
+    return bool(stages.get("resize", {}).get("delivery"))
+
+
 def kept_groups(stages: StoredStages) -> Sequence[str]:
     groups = listed_groups(stages.get("resize", {}))
     return MetadataParameters().keep if groups is None else groups

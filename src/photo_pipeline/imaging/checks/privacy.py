@@ -15,11 +15,12 @@ from photo_pipeline.domain.receipt import PrivacyReceipt
 from photo_pipeline.imaging.checks.colour_profile import is_our_profile
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind
 from photo_pipeline.imaging.decode.colour import Gamut
-from photo_pipeline.imaging.metadata.exif import has_hidden_bytes
+from photo_pipeline.imaging.metadata.exif import ORIENTATION, has_hidden_bytes
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, block_items, file_blocks
 from photo_pipeline.imaging.metadata.items import Item
 
 STANDARDS: Final = frozenset({BlockKind.EXIF, BlockKind.XMP})  # Only these may contain kept fields.
+_FOR_DECODING: Final = frozenset({BlockKind.ICC, BlockKind.TECHNICAL})  # the latter is Adobe's
 
 
 def privacy(
@@ -28,13 +29,16 @@ def privacy(
     expected: Mapping[str, str],
     gain_map: bytes = b"",
     gamut: Gamut = Gamut.SRGB,
+    *,
+    is_copy: bool = False,
 ) -> PrivacyReceipt:
     """Return the receipt of the rendition *data*, made from a photo with metadata *source*.
 
     *expected* are the fields that the rendition should contain, with their values. Its *gain_map*,
     from ``gain_map.container.split``, must contain no metadata. If its *gamut* is Display P3, it
-    may have our colour profile. The receipt's ``found`` counts all other metadata by group, and is
-    empty for a clean rendition.
+    may have our colour profile. If it *is_copy* of a JPEG's coded picture, it may have any profile,
+    Adobe's marker and an orientation. The receipt's ``found`` counts all other metadata by group,
+    and is empty for a clean rendition.
     """
     kept_fields: dict[str, str] = {}
     leaks: list[str] = []
@@ -49,6 +53,8 @@ def privacy(
             continue
         for item in _checked(block):
             rendition_groups.add(item.group)
+            if is_copy and (block.kind in _FOR_DECODING or item == ORIENTATION):
+                continue
             if block.kind in STANDARDS and item.field and expected.get(item.field) == item.value:
                 kept_fields[item.field] = item.value
             # Content Credentials are allowed. Private data in them is reported under other groups.

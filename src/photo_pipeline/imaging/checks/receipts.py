@@ -72,7 +72,13 @@ def certified(pictures: Sequence[Picture], expected: Mapping[str, Expected]) -> 
 
     Raises PrivacyViolationError or FidelityViolationError for the first one that fails.
     """
-    by_name = receipts(expected)
+    return with_receipts(pictures, receipts(expected))
+
+
+def with_receipts(
+    pictures: Sequence[Picture], by_name: Mapping[str, Receipt]
+) -> tuple[Picture, ...]:
+    """Like ``certified``, for *pictures* that have been checked already."""
     for name, receipt in by_name.items():
         if receipt.leaks:
             raise PrivacyViolationError(f"rendition {name}: {', '.join(receipt.leaks)}")

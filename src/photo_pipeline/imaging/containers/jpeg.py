@@ -12,7 +12,7 @@ from photo_pipeline.imaging.containers.jpeg_segments import EOI, SOS, head, segm
 APP1: Final = 0xE1
 _APP2: Final = 0xE2
 _APP13: Final = 0xED
-_APP14: Final = 0xEE
+APP14: Final = 0xEE
 COM: Final = 0xFE
 PICTURE: Final = frozenset(
     {0xC4, 0xD9, SOS, 0xDB, 0xDD, *range(0xC0, 0xC4), *range(0xC5, 0xCC), *range(0xCD, 0xD0)}
@@ -32,7 +32,7 @@ SIGNATURES: Final[tuple[tuple[int, bytes, BlockKind], ...]] = (
     (_APP2, b"ICC_PROFILE\0", BlockKind.ICC),
     (_APP2, b"MPF\0", BlockKind.PICTURES),
     (_APP13, PHOTOSHOP, BlockKind.PHOTOSHOP),
-    (_APP14, b"Adobe", BlockKind.TECHNICAL),
+    (APP14, b"Adobe", BlockKind.TECHNICAL),
 )
 JUMBF_PART: Final = struct.Struct(">2sHI")
 """The header of each part of a box: the JUMBF signature, the box number, and the part number."""

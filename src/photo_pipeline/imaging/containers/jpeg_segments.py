@@ -101,6 +101,11 @@ def head(data: bytes) -> Segments:
     return _read(data, every_byte=False, strict=False)
 
 
+def lenient_segments(data: bytes) -> Segments:
+    """Return the whole structure like ``segments``, but skip stray bytes like ``head``."""
+    return _read(data, every_byte=True, strict=False)
+
+
 def count_scans(data: Data, limit: int) -> int:
     """Return the number of scans; stop counting once it exceeds *limit*."""
     scans = 0

@@ -6,7 +6,7 @@ import warnings
 from collections.abc import Iterator, Mapping
 from typing import IO, Any, Final, Literal
 
-from PIL.ExifTags import IFD
+from PIL.ExifTags import IFD, Base
 from PIL.TiffImagePlugin import SUBIFD, IFDRational, ImageFileDirectory_v2
 
 from photo_pipeline.domain.presets.metadata import Group
@@ -19,6 +19,7 @@ from photo_pipeline.imaging.containers.tiff import (
     OFFSET_BYTES,
     is_reduced,
 )
+from photo_pipeline.imaging.decode.orientation import UPRIGHT
 from photo_pipeline.imaging.metadata.iptc import flag_edited, read_digest
 from photo_pipeline.imaging.metadata.items import Item, as_field, decoded, one_line
 from photo_pipeline.imaging.metadata.xmp import LISTS
@@ -93,6 +94,7 @@ GROUPS: Final[dict[int, Group]] = {
     for tag in tags
 }
 """Tag → group; all other tags are technical."""
+ORIENTATION: Final = Item(Group.TECHNICAL, read_as="orientation")
 
 HEAD: Final = b"II*\0\x08\0\0\0"  # A little-endian TIFF header; the first directory is at byte 8.
 NUMBER_BYTES: Final = 8  # The size of the longest number, a RATIONAL.
@@ -198,6 +200,8 @@ def _tags(directory: Directory) -> Iterator[Item]:
             yield Item(GROUPS[tag], value=_text(ASCII, directory[tag]), read_as=READ_ONLY[tag])
         elif tag in SENSITIVITIES:
             yield Item(GROUPS[tag], value=_text(LONG, directory[tag]), read_as="iso")
+        elif tag == Base.Orientation and len(directory.raw[tag]) <= NUMBER_BYTES:
+            yield ORIENTATION
         elif tag == EXIF_VERSION:
             if len(directory[tag]) != len(VERSION):  # report it unless it is a plain version
                 yield Item(Group.TECHNICAL)
@@ -276,7 +280,7 @@ def _text(type_: int, value: Any) -> str:
     return "/".join(map(str, numbers))
 
 
-def make_exif(fields: Mapping[str, str]) -> bytes:
+def make_exif(fields: Mapping[str, str], orientation: int = UPRIGHT) -> bytes:
     """Return a TIFF structure with *fields*, or b"" if EXIF has no tag for any of them.
 
     Equal fields give equal bytes. Texts are UTF-8, as the Metadata Working Group advises.
@@ -287,6 +291,8 @@ def make_exif(fields: Mapping[str, str]) -> bytes:
         if value := _packed(type_, fields.get(field, "")):
             directory = main if tag in IN_IFD0 else exif_ifd
             directory[tag] = type_, value
+    if orientation != UPRIGHT:
+        main[Base.Orientation] = SHORT, struct.pack("<H", orientation)
     if not exif_ifd:
         return HEAD + _directory(main, len(HEAD)) if main else b""
     exif_ifd[EXIF_VERSION] = UNDEFINED, VERSION

@@ -20,6 +20,7 @@ from photo_pipeline.imaging.containers.blocks import Block, BlockKind, tolerant
 from photo_pipeline.imaging.containers.isobmff import heif_blocks, jp2_blocks
 from photo_pipeline.imaging.containers.jpeg import jpeg_blocks
 from photo_pipeline.imaging.containers.jpeg_xl import jxl_blocks
+from photo_pipeline.imaging.decode.orientation import UPRIGHT
 from photo_pipeline.imaging.metadata.camera_defaults import has_grok_signature, is_camera_default
 from photo_pipeline.imaging.metadata.exif import exif_items, make_exif
 from photo_pipeline.imaging.metadata.iptc import iptc_items, resource_blocks
@@ -223,13 +224,15 @@ def block_items(block: Block, nesting: int = 0) -> Iterator[tuple[BlockKind, Ite
             yield block.kind, part
 
 
-def save_options(format_: str, fields: Mapping[str, str]) -> dict[str, Any]:
+def save_options(
+    format_: str, fields: Mapping[str, str], orientation: int = UPRIGHT
+) -> dict[str, Any]:
     """Return the options with which Pillow's ``save`` writes *fields* and no other metadata.
 
     Writes EXIF (creator, copyright, camera, time) and XMP (all but camera and time), because many
     programs read only one of them. *format_* is jpeg, png, webp or avif.
     """
-    exif = make_exif(fields)
+    exif = make_exif(fields, orientation)
     xmp = make_xmp(fields)
     options: dict[str, Any] = {}
     if exif:

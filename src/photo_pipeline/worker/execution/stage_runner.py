@@ -1,6 +1,7 @@
 """Run consecutive stages on one photo: load their inputs and transform them."""
 
 import hashlib
+import zlib
 from collections.abc import AsyncGenerator, Mapping, Sequence
 from contextlib import ExitStack, aclosing
 from dataclasses import dataclass, field, replace
@@ -12,8 +13,8 @@ from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition, utc_no
 from photo_pipeline.domain.pictures.content_credentials import Credentials
 from photo_pipeline.domain.pictures.detection_inputs import needs_original
 from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.presets.stored import checks_text, review_stages
-from photo_pipeline.domain.stage import ORIGINAL, WIDENED_PALETTE, Output, Picture, Stage
+from photo_pipeline.domain.presets.stored import checks_text, makes_delivery, review_stages
+from photo_pipeline.domain.stage import DELIVERY, ORIGINAL, WIDENED_PALETTE, Output, Picture, Stage
 from photo_pipeline.domain.texts.fields import EMBEDDED
 from photo_pipeline.errors import CheckNotRepeatedError, UnexpectedError
 from photo_pipeline.running.lifecycle import finish_all
@@ -289,6 +290,7 @@ def make_rendition(
     photo: Photo, recipe: str, stage: str, picture: Picture, credentials: Credentials | None = None
 ) -> Rendition:
     stored_as = FORMATS[picture.format]
+    is_delivery = picture.name == DELIVERY and makes_delivery(photo.preset.stages)
     return Rendition(
         name=picture.name,
         stage=stage,
@@ -304,4 +306,5 @@ def make_rendition(
         edits=picture.edits,
         credentials=credentials,
         in_srcset=picture.in_srcset,
+        crc32=zlib.crc32(picture.data) if is_delivery else None,
     )

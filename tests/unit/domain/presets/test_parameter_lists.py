@@ -18,6 +18,7 @@ from support.presets import preset_with
 NOT_IN_ON_DEMAND_OPTIONS = {
     "sizes": "the URL gives the size",
     "renditions": "the URL gives the size and the format",
+    "delivery": "it is never the source of a size",
     "quality": "`size_sources.py` converts it, outside of the hash",
     "tolerance": "on-demand sizes are exact",
     "wide_gamut": "`SizedPicture.parameters` adds it, outside of the hash",
@@ -93,7 +94,8 @@ RESTRICTING: list[tuple[dict[str, Any], str, Any, Stricter]] = [
 NOT_RESTRICTING = {
     "": ["description"],
     # These change how a picture looks, but not who gets it.
-    "resize.": ["quality", "tolerance", "hdr", "wide_gamut", "sharpen", "focal_point"],
+    # `delivery` is never public, and at least as restricted as the original.
+    "resize.": ["quality", "tolerance", "hdr", "wide_gamut", "sharpen", "focal_point", "delivery"],
     "resize.renditions.": [
         *("format", "quality", "effort", "progressive", "chroma", "background"),
         *("fit", "gravity", "enlarge", "animation", "credentials"),

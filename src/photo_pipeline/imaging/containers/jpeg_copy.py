@@ -1,0 +1,66 @@
+"""Copy the picture of a JPEG without re-encoding it, and replace all its metadata.
+
+Pillow cannot do that, and jpegtran is a program, which the sandbox may not start.
+"""
+
+from collections.abc import Iterator
+from typing import Final
+
+from photo_pipeline.content_credentials.embedding import APP0
+from photo_pipeline.imaging.containers.jpeg import APP14, COM, JFIF_BYTES, PICTURE
+from photo_pipeline.imaging.containers.jpeg_segments import (
+    EOI,
+    LENGTH_BYTES,
+    MARKER_BYTES,
+    PREFIX,
+    SOI,
+    SOS,
+    head,
+    lenient_segments,
+    segments,
+)
+
+_METADATA: Final = frozenset({*range(APP0, APP0 + 16), COM})
+_ADOBE_BYTES: Final = 12
+_NO_THUMBNAIL: Final = b"\0\0"  # its width and height, which end a JFIF segment
+
+
+def copy_picture(data: bytes, metadata_from: bytes) -> bytes | None:
+    """Return the tables and scans of the JPEG *data*, with the metadata of another JPEG.
+
+    Drops previews, gain maps and whatever follows the picture's end. Returns None if damage makes
+    it uncertain which bytes belong to the picture.
+    """
+    complete = data + EOI  # an upload may lack its end marker
+    found, _, end = lenient_segments(complete)
+    if end is None or not (PICTURE | _METADATA).issuperset(marker for marker, _, _ in found):
+        return None
+    # A scan's coded bytes follow its segment, up to the next marker.
+    next_markers = [start - LENGTH_BYTES - MARKER_BYTES for _, start, _ in found[1:]]
+    next_markers.append(end - MARKER_BYTES)
+    jfif = b""
+    picture = []
+    for (marker, start, stop), next_marker in zip(found, next_markers, strict=True):
+        payload = complete[start:stop]
+        # The segments of JFIF and Adobe tell the decoder what the components mean.
+        if marker == APP0 and payload.startswith(b"JFIF\0"):
+            jfif = _segment(marker, payload[: JFIF_BYTES - len(_NO_THUMBNAIL)] + _NO_THUMBNAIL)
+        elif marker == APP14 and payload.startswith(b"Adobe"):
+            picture.append(_segment(marker, payload[:_ADOBE_BYTES]))
+        elif marker in PICTURE:
+            picture.append(_segment(marker, payload))
+        if marker == SOS:
+            picture.append(complete[stop:next_marker])
+    copy = b"".join((SOI, jfif, *_metadata_segments(metadata_from), *picture, EOI))
+    return copy if segments(copy).end == len(copy) else None
+
+
+def _metadata_segments(data: bytes) -> Iterator[bytes]:
+    for marker, start, stop in head(data).found:
+        if marker in _METADATA and marker != APP0:
+            yield _segment(marker, data[start:stop])
+
+
+def _segment(marker: int, payload: bytes) -> bytes:
+    length = LENGTH_BYTES + len(payload)
+    return bytes((PREFIX, marker)) + length.to_bytes(LENGTH_BYTES, "big") + payload
