@@ -118,6 +118,12 @@ async def violations(page: Page, *, within: str | None = None) -> list[str]:
     return found
 
 
+async def sign_out(page: Page) -> None:
+    """Choose Sign out in the account menu."""
+    await page.get_by_role("button", name="Account:").click()
+    await page.get_by_role("button", name="Sign out").click()
+
+
 async def route_once(
     page: Page, url: str | re.Pattern[str], handler: Callable[[Route], Awaitable[None]]
 ) -> None:

@@ -42,7 +42,7 @@ async def test_sign_in_shows_only_what_the_scopes_allow(
     await field.fill(key)
     await page.keyboard.press("Enter")
     await expect(page.get_by_role("heading", name="Photo not found")).to_be_visible()
-    await page.keyboard.press("?")
+    await page.get_by_role("banner").get_by_role("button", name="Account: reader").click()
     await expect(page.get_by_role("dialog")).to_contain_text("Signed in as reader.")
     await page.get_by_role("button", name="Sign out").click()
     await expect(field).to_be_visible()

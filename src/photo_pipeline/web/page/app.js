@@ -1,5 +1,7 @@
 // The entry point: routing, and the frame around every view.
 
+import { showAccount } from "./parts/account.js";
+import { rememberFocus } from "./parts/focus.js";
 import { showFrame, showTrashLink } from "./parts/frame.js";
 import { handleKeys } from "./parts/keys.js";
 import { h, render } from "./parts/preact.js";
@@ -64,9 +66,11 @@ function route() {
   view = { name, id };
   // Every route starts afresh, except that the photo view stays from one photo to the next, and so does its focus.
   const isNextPhoto = name === "photo" && before.name === "photo" && id !== before.id;
+  const restoreFocus = rememberFocus(content);
   if (!isNextPhoto) render(null, content);
   document.body.dataset.view = name;
   showUploadButton(); // the language or the user may have changed
+  showAccount();
   for (const link of document.querySelectorAll(".places a")) {
     if (link.getAttribute("data-place") === section) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
@@ -75,6 +79,7 @@ function route() {
   // Restore the scroll position of the gallery.
   if (before.name !== name) window.scrollTo(0, name === "photos" ? scrolled : 0);
   dispatchEvent(new Event("scroll")); // render the tiles before one gets the focus
+  if (before.name === name && before.id === id) restoreFocus();
   const focused = /** @type {HTMLElement} */ (document.activeElement);
   // The link that led here may be hidden now.
   if (before.name && ([document.body, content].includes(focused) || !focused.checkVisibility())) {

@@ -1,7 +1,7 @@
 // Keyboard shortcuts and their help. A view may have its own; none works in a text field.
 
 import { isDeletionUndoable } from "../service/deletion.js";
-import { may, signOut, tokenOwner, userName } from "../service/session.js";
+import { may } from "../service/session.js";
 import { choose } from "../uploads/choose.js";
 import { h, useLayoutEffect } from "./preact.js";
 import { remember, rememberedString } from "./storage.js";
@@ -13,6 +13,7 @@ const AREAS = ["frame", "gallery", "search", "photo", "uploads", "review"];
 const ROUTES = { p: "#/photos", u: "#/uploads/latest", o: "#/operations", r: "#/review" };
 /** @type {Record<string, Api.Scope[]>} The shortcuts that the help lists only with one of these scopes. */
 const SCOPES = {
+  u: ["upload"],
   "g o": ["operate"],
   "g r": ["review"],
   p: ["operate"],
@@ -141,13 +142,11 @@ function help() {
       }),
       h("span", {}, h("b", {}, t("frame.singleKeys")), h("small", {}, t("frame.singleKeysHelp"))),
     ),
-    h("p", {}, parts("frame.dropHelp", { api: h("a", { href: "docs" }, t("frame.api")) })),
-    userName() &&
-      h(
-        "p",
-        { class: "row" },
-        t("frame.signedIn", { name: tokenOwner() ?? userName() }),
-        button(t("frame.signOut"), { onClick: signOut }),
-      ),
+    h(
+      "p",
+      {},
+      may("upload") && `${t("frame.dropHelp")} `,
+      parts("frame.apiHelp", { api: h("a", { href: "docs" }, t("frame.api")) }),
+    ),
   );
 }

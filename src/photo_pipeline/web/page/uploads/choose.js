@@ -4,6 +4,7 @@ import { h, render } from "../parts/preact.js";
 import { t } from "../parts/text.js";
 import { button, go, linkButton, openDialog, toast } from "../parts/ui.js";
 import { presets } from "../service/presets.js";
+import { may } from "../service/session.js";
 import { newBatch } from "./batches.js";
 import { recall } from "./missing.js";
 import { privacyOption, uploadsPrivately } from "./privacy.js";
@@ -31,8 +32,9 @@ const preset = () =>
   (presets().find(({ name }) => name === picked) ?? presets().find((one) => one.default))?.name ?? "default";
 
 /** Open the chooser for files, or for a folder. */
-export const choose = (folder = false) =>
-  pickFiles({ folder, multiple: true }, (files) => accept(folder ? photosOf(files) : files));
+export function choose(folder = false) {
+  if (may("upload")) pickFiles({ folder, multiple: true }, (files) => accept(folder ? photosOf(files) : files));
+}
 
 /** Open the browser's file dialog, and call *picked* with the files. */
 export function pickFiles({ folder = false, multiple = false }, picked) {
@@ -140,7 +142,7 @@ export function acceptDrops() {
     });
   on("dragenter", ({ dataTransfer }) => {
     depth += 1;
-    render(dropHint(dataTransfer.items.length), layer);
+    if (may("upload")) render(dropHint(dataTransfer.items.length), layer);
   });
   on("dragover", (event) => event.preventDefault());
   on("dragleave", () => {
@@ -151,12 +153,13 @@ export function acceptDrops() {
     event.preventDefault();
     depth = 0;
     render(null, layer);
+    if (!may("upload")) return;
     const files = await everyFile(event.dataTransfer);
     if (files.length) accept(files);
     else toast(t("uploads.noPhoto"));
   });
   addEventListener("paste", (event) => {
-    if (event.clipboardData?.files.length) accept([...event.clipboardData.files]);
+    if (may("upload") && event.clipboardData?.files.length) accept([...event.clipboardData.files]);
   });
 }
 

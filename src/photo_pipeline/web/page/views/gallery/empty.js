@@ -3,7 +3,7 @@
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button } from "../../parts/ui.js";
-import { cannotRead } from "../../service/session.js";
+import { cannotRead, may } from "../../service/session.js";
 import { choose } from "../../uploads/choose.js";
 import { NoResult } from "./nothing-found.js";
 
@@ -11,6 +11,7 @@ import { NoResult } from "./nothing-found.js";
 const onPhone = () => matchMedia("(max-width: 53.75em), (hover: none)").matches;
 
 export function nothingYet() {
+  if (!may("upload")) return h("div", { class: "empty" }, h("h2", {}, t("gallery.none")));
   const phone = onPhone();
   return h(
     "div",

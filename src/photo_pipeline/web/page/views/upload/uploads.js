@@ -6,6 +6,7 @@ import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
 import { button, emptyView } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
+import { may } from "../../service/session.js";
 import { choose } from "../../uploads/choose.js";
 import { title } from "../../uploads/messages.js";
 import { records } from "../../uploads/records.js";
@@ -44,7 +45,7 @@ function BatchList({ opensLatest }) {
   const article = (...children) => h("article", { ref: root, class: "upload latest" }, ...children);
   if (rows?.length === 0) {
     const action = button(t("uploads.choosePhotos"), { kind: "main", onClick: () => choose() }, "upload");
-    return article(emptyView("upload", t("uploads.none"), t("uploads.noneHelp"), action));
+    return article(emptyView("upload", t("uploads.none"), t("uploads.noneHelp"), may("upload") && action));
   }
   return article(
     h("h1", {}, t("uploads.latest")),
