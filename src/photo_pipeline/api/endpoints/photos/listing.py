@@ -11,8 +11,8 @@ from aiohttp import web
 from pydantic import BaseModel, Field
 from pydantic.json_schema import SkipJsonSchema
 
-from photo_pipeline.api.access.control import public_url_for
-from photo_pipeline.api.access.rules import READ, for_owners, for_visitors
+from photo_pipeline.api.access.control import caller_of, public_url_for
+from photo_pipeline.api.access.rules import READ, for_owners, for_shares, for_visitors
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import ITEMS_MEAN, PHOTOS, documented_page, optional_flag
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
@@ -93,18 +93,19 @@ class PhotoPage(BaseModel):
     )
 
 
-@Endpoint("GET /photos", for_visitors(for_owners(READ)), PHOTOS)
+@Endpoint("GET /photos", for_shares(for_visitors(for_owners(READ))), PHOTOS)
 async def list_photos(request: web.Request) -> web.Response:
     """List photos."""
     query = read_search(request, ListQuery)
-    if query.about is not None:
-        return await _list_best_matches(request, query)
     services = request.app[SERVICES]
+    selection = replace(selection_of(query, services), share=caller_of(request).share)
+    if query.about is not None:
+        return await _list_best_matches(request, query, selection)
     photos = services.stores.photos
     by_taken = query.order == TAKEN
     before, after_taken = query.position(by_taken=by_taken)
     selection = replace(
-        selection_of(query, services),
+        selection,
         before=before,
         oldest_first=query.order == OLDEST,
         by_taken=by_taken,
@@ -130,7 +131,7 @@ async def _total(
     if query.cursor is None and page.next_cursor is None:
         return len(page.items)
     terms = query.model_dump_json(include=set(PhotoTerms.model_fields))
-    return await services.recent.get(("visitors' total", terms), count)
+    return await services.recent.get(("visitors' total", selection.share, terms), count)
 
 
 async def _search(
@@ -167,11 +168,12 @@ async def _search(
             return PhotoPage(items=items, next_cursor=cursor, incomplete=True)
 
 
-async def _list_best_matches(request: web.Request, query: ListQuery) -> web.Response:
+async def _list_best_matches(
+    request: web.Request, query: ListQuery, selection: Selection
+) -> web.Response:
     if "order" in query.model_fields_set:
         raise InvalidQueryError("order: with about, the best matches come first")
-    services = request.app[SERVICES]
-    search = BestMatches(services, selection_of(query, services), SearchRequest(about=query.about))
+    search = BestMatches(request.app[SERVICES], selection, SearchRequest(about=query.about))
     match_page = await search.page(query.cursor, query.limit, public_url_for(request))
     page = PhotoPage(
         items=match_page.items, next_cursor=match_page.next_cursor, incomplete=match_page.incomplete

@@ -297,6 +297,8 @@ class BestMatches:
         # The photo may have been hidden since the terms selected its id. Its URLs are then signed.
         if self.selection.public is not None and photo.public != self.selection.public:
             return False
+        if self.selection.share and not self.selection.share.shows(photo):
+            return False
         facts = photo.facts(DETECT)
         if demeaning and shows_person(facts):
             return False

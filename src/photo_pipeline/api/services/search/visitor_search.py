@@ -7,7 +7,7 @@ from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
-from photo_pipeline.domain.names import VISITOR
+from photo_pipeline.domain.names import GUEST, VISITOR
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import InvalidQueryError, UnknownPhotoError
@@ -42,6 +42,10 @@ class ViewedTerms(ViewQuery, PhotoTerms):
         return self.view is not None
 
     @property
+    def for_guests(self) -> bool:
+        return self.view == GUEST
+
+    @property
     def may_use_recent_counts(self) -> bool:
         """Whether a count may come from the cache.
 
@@ -57,11 +61,15 @@ _Search = TypeVar("_Search", bound=ViewedTerms)
 def read_search(request: web.Request, model: type[_Search]) -> _Search:
     """Parse the query; in the view for visitors, raise InvalidQueryError for any other term."""
     query = read_query(request, model)
-    if not (query.for_visitors or caller_of(request).is_visitor):
+    caller = caller_of(request)
+    if not (query.for_visitors or caller.is_visitor):
         return query
     terms = query.model_fields_set & PhotoTerms.model_fields.keys()
     if refused := sorted(terms - VISITOR_TERMS):
-        raise InvalidQueryError(f"{refused[0]}: not with view={VISITOR}")
+        audience = "a share's token" if caller.share else f"view={VISITOR}"
+        raise InvalidQueryError(f"{refused[0]}: not with {audience}")
+    if caller.share and caller.share.for_guests:
+        return query.model_copy(update={"view": GUEST})
     return query.model_copy(update={"view": VISITOR, "public": True})
 
 

@@ -101,7 +101,8 @@ class MongoPhotoCounts:
         bounds = page_bounds(selection)
         deleted_matches: Document | None = None
         has_search_terms = "$and" in matching
-        reads_documents = selection.public is not None  # then the status costs nothing more
+        # If the condition reads the documents anyway, the status costs nothing more.
+        reads_documents = selection.public is not None or selection.share is not None
         if selection.statuses == NOT_DELETED and has_search_terms and not reads_documents:
             # The index of the search keys lacks the status. So count photos of any status, and
             # subtract the few deleted photos, which is ten times faster than reading all others.

@@ -28,6 +28,7 @@ from photo_pipeline.storage.mongo.queries.photo_indexes import (
     WITHOUT_ALT_TEXT,
 )
 from photo_pipeline.storage.mongo.queries.public_photos import public_condition
+from photo_pipeline.storage.mongo.queries.shared_photos import shared_condition
 from photo_pipeline.storage.mongo.queries.visitor_texts import readable_condition
 from photo_pipeline.storage.photos import Selection
 
@@ -77,6 +78,9 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
     conditions += _claimed(selection)
     if selection.public is not None:
         conditions.append(public_condition(public=selection.public))
+    if share := selection.share:
+        matching |= {"owner": share.owner, "folder": share.folder}  # for the choice of an index
+        conditions.append(shared_condition(share) | owned_by(selection.owners))
     if conditions:
         matching["$and"] = conditions
     if selection.excluded:

@@ -99,7 +99,7 @@ class Summaries:
         signer = public_url.signer
         # Plain values, because hashing a dataclass for each photo would slow lists down.
         urls = public_url.text, tuple(signer.secrets), signer.signs_private, signer.expiry()
-        variant = urls, for_visitors
+        variant = urls, for_visitors, selection.share
         summaries = [await self._listed(each.raw, variant, make_item) for each in documents]
         return [each for each in summaries if each]
 
