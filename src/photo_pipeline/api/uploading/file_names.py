@@ -9,6 +9,7 @@ from email.header import decode_header, make_header
 from typing import Final
 from urllib.parse import unquote
 
+from photo_pipeline.text.legacy_encodings import guess_text
 from photo_pipeline.text.user_input import printable
 
 MAX_NAME_LENGTH: Final = 255  # characters, the usual limit of file systems
@@ -26,8 +27,7 @@ def decode_file_name(name: str, extended: str = "") -> str:
     """
     if decoded := _extended_value(extended):
         return decoded
-    if not name.isascii():
-        return _without_surrogates(name)
+    name = guess_text(name.encode(errors="surrogateescape"))
     return _encoded_words(name) or _uri_component(name) or name
 
 
@@ -39,16 +39,6 @@ def _extended_value(value: str) -> str | None:
         return unquote(text, charset, "strict")
     except (LookupError, ValueError):  # unknown charset, or bytes that are invalid in it
         return None
-
-
-def _without_surrogates(name: str) -> str:
-    """Decode a name that is not UTF-8 as Windows-1252, which older programs send."""
-    try:
-        name.encode()
-    except UnicodeEncodeError:
-        data = name.encode(errors="surrogateescape")
-        return data.decode("cp1252", errors="replace")
-    return name
 
 
 def _encoded_words(name: str) -> str | None:

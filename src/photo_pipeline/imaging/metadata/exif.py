@@ -21,8 +21,9 @@ from photo_pipeline.imaging.containers.tiff import (
 )
 from photo_pipeline.imaging.decode.orientation import UPRIGHT
 from photo_pipeline.imaging.metadata.iptc import flag_edited, read_digest
-from photo_pipeline.imaging.metadata.items import Item, as_field, decoded, one_line
+from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
 from photo_pipeline.imaging.metadata.xmp import LISTS
+from photo_pipeline.text.legacy_encodings import guess_text
 
 MAX_TAGS: Final = 4096
 """Limit per directory. Cameras write a few hundred tags, and Pillow takes microseconds for each."""
@@ -267,7 +268,7 @@ def _text(type_: int, value: Any) -> str:
         text = f"{value.numerator}/{value.denominator}"
     elif isinstance(value, bytes):
         # A copyright may have two parts: the photographer's and the editor's.
-        parts = (one_line(decoded(part)) for part in value.split(b"\0"))
+        parts = (one_line(guess_text(part)) for part in value.split(b"\0"))
         text = one_line("; ".join(part for part in parts if part))
     else:
         text = str(value)

@@ -24,10 +24,11 @@ from photo_pipeline.imaging.decode.orientation import UPRIGHT
 from photo_pipeline.imaging.metadata.camera_defaults import has_grok_signature, is_camera_default
 from photo_pipeline.imaging.metadata.exif import exif_items, make_exif
 from photo_pipeline.imaging.metadata.iptc import iptc_items, resource_blocks
-from photo_pipeline.imaging.metadata.items import Item, as_field, decoded, join_keywords, one_line
+from photo_pipeline.imaging.metadata.items import Item, as_field, join_keywords, one_line
 from photo_pipeline.imaging.metadata.manifest_items import manifest_items
 from photo_pipeline.imaging.metadata.xmp import KEYWORD_PATHS, LISTS, xmp_items
 from photo_pipeline.imaging.metadata.xmp_packet import make_xmp
+from photo_pipeline.text.legacy_encodings import guess_text
 
 MAX_NESTING: Final = 4
 """XMP in Photoshop resources in EXIF is three levels deep. Deeper nesting means a forged file."""
@@ -213,7 +214,7 @@ def block_items(block: Block, nesting: int = 0) -> Iterator[tuple[BlockKind, Ite
             parsed = manifest_items(block.data)
         case BlockKind.TEXT:
             name = TEXT_FIELDS.get(block.name.lower(), "")
-            text = one_line(decoded(block.data))
+            text = one_line(guess_text(block.data))
             parsed = (Item(FIELDS.get(name, Group.TEXT), name, text),)
         case _:
             parsed = (Item(Group(block.kind)),)

@@ -12,7 +12,8 @@ from typing import Final
 
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.imaging.containers.blocks import DAMAGE, Block, BlockKind
-from photo_pipeline.imaging.metadata.items import Item, as_field, decoded, one_line
+from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
+from photo_pipeline.text.legacy_encodings import guess_text
 
 TAG_MARKER: Final = 0x1C
 HEADER_BYTES: Final = 5  # of a dataset: marker, record, number, and 2 bytes of length
@@ -93,7 +94,7 @@ def iptc_items(data: bytes) -> Iterator[Item]:
         value_start = position + HEADER_BYTES
         position = value_start + length
         value = data[value_start:position]
-        text = one_line(value.decode(codec, "replace") if codec else decoded(value))
+        text = one_line(value.decode(codec, "replace") if codec else guess_text(value))
         if (record, number) == (ENVELOPE, CHARACTER_SET):  # an escape sequence, such as ESC - A
             is_iso_8859 = value[1:2] in b",-./"
             codec = CODECS.get(value[2:], "") if is_iso_8859 else ""

@@ -1,7 +1,5 @@
 """One piece of metadata, whatever standard it is written in, and its text."""
 
-import codecs
-import re
 import unicodedata
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -13,12 +11,6 @@ from photo_pipeline.domain.texts.fields import SEPARATOR
 BIDI_CONTROLS: Final = frozenset("\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069")
 """Characters that make a text display in another order than it is stored in."""
 CONTROLS: Final = frozenset({"Cc", "Cs", "Zl", "Zp"})  # controls, surrogates and line breaks
-MAC_ROMAN: Final = re.compile(
-    rb"[\x81\x8d\x8f\x90\x9d]"  # not defined in Windows-1252
-    rb"|[a-z][\x8a\x8c\x8e\x9f]"  # a capital after a small letter: "JosŽ"
-    rb"|[A-Za-z][\x87-\x8c\x8e\x98\x9b\x9f][a-z]"  # a capital or symbol in a word: "S‡nchez"
-)
-"""Bytes that are letters in Mac Roman, but make no sense in Windows-1252."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,21 +80,3 @@ def as_field(name: str, text: str) -> str:
 def _is_noncharacter(char: str) -> bool:
     """Return whether *char* is a noncharacter (Unicode, 23.7); XML forbids some of them."""
     return (ord(char) & 0xFFFE) == 0xFFFE or "\ufdd0" <= char <= "\ufdef"  # noqa: PLR2004
-
-
-def decoded(data: bytes) -> str:
-    """Decode text of unknown encoding: as UTF-8 if it is valid, else as Windows-1252 or Mac Roman.
-
-    The last character of a UTF-8 text may be incomplete: IPTC limits names to 32 bytes, and
-    programs truncate them there.
-    """
-    try:
-        text, used = codecs.utf_8_decode(data)
-    except UnicodeDecodeError:
-        return _decode_legacy(data)
-    # After pure ASCII, an incomplete last character is more likely a Windows-1252 letter.
-    return _decode_legacy(data) if used < len(data) and text.isascii() else text
-
-
-def _decode_legacy(data: bytes) -> str:
-    return data.decode("mac_roman" if MAC_ROMAN.search(data) else "cp1252")

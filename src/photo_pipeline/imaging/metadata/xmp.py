@@ -14,8 +14,9 @@ from xml.parsers import expat
 from photo_pipeline.domain.presets.metadata import FIELDS as FIELD_GROUPS
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.domain.provenance import read_data_mining, read_source_type
-from photo_pipeline.imaging.metadata.items import Item, as_field, decoded, one_line
+from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
 from photo_pipeline.imaging.metadata.panorama import GPANO, PROPERTIES, read_number, read_projection
+from photo_pipeline.text.legacy_encodings import guess_text
 
 MAX_XMP_BYTES: Final = 4 << 20
 """Extended XMP may contain depth maps of megabytes; the fields are in the first kilobytes."""
@@ -24,6 +25,8 @@ MAX_VALUES: Final = 10_000
 MAX_AI_SYSTEM_LENGTH: Final = 100  # A longer text may be a prompt instead of a name.
 MAX_DENOMINATOR: Final = 1_000_000  # Some programs write 1/60 s as 0.016666666666666666.
 PADDING: Final = b"\0 \t\r\n"
+_NON_ASCII_TEXT: Final = re.compile(rb'(?<=[>"])[^<>"\x80-\xff]*+[\x80-\xff][^<>"]*')
+"""The text between two signs of markup, if it has a byte beyond ASCII."""
 
 RDF: Final = "http://www.w3.org/1999/02/22-rdf-syntax-ns#"
 XML: Final = "http://www.w3.org/XML/1998/namespace"
@@ -365,7 +368,8 @@ def _as_utf8(data: bytes) -> bytes:
     """Convert a packet to UTF-8, because some programs write an undeclared legacy encoding."""
     if b"\0" in data[:4] or b"encoding=" in data[:100]:  # UTF-16, or declared
         return data
-    return decoded(data).encode()
+    # Guess each text alone, because the English of the markup would outweigh a short name.
+    return _NON_ASCII_TEXT.sub(lambda text: guess_text(text[0]).encode(), data, count=MAX_VALUES)
 
 
 def _name(tag: str) -> tuple[str, str]:

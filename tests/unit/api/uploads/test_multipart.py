@@ -102,6 +102,8 @@ async def test_file_names_as_clients_write_them() -> None:
         (b'"=?utf-8?Q?=E6=97?= =?utf-8?Q?=A5.jpg?="', "日.jpg"),  # in two words
         (b'"=?iso-8859-1?q?M=FCller.jpg?="', "Müller.jpg"),
         (b'"M\xfcller 2 \x80.jpg"', "Müller 2 €.jpg"),  # Windows-1252
+        ('"Свадьба в Москве.jpg"'.encode("cp1251"), "Свадьба в Москве.jpg"),
+        ('"結婚式の写真.jpg"'.encode("cp932"), "結婚式の写真.jpg"),
         (b'"K%C3%BCche%20%28100%25%29.jpg"', "Küche (100%).jpg"),  # React Native, aiohttp
     ],
 )

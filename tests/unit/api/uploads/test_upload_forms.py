@@ -101,14 +101,15 @@ async def test_form_texts_override_embedded_metadata(world: World, client: Clien
     assert photo.subject.texts["creator"] == "Ann Lee"
 
 
-async def test_texts_of_a_page_that_is_not_in_utf_8(world: World, client: Client) -> None:
-    form = FormData(quote_fields=False, default_to_multipart=True, charset="cp1252")
-    form.add_field("caption", "Schöne Schiffe")
-    form.add_field("folder", "Hörnum")
+@pytest.mark.parametrize("name", ["title", "folder", "owner", "alt_text"])
+async def test_a_field_that_is_not_utf_8_is_refused(client: Client, name: str) -> None:
+    form = FormData(quote_fields=False, default_to_multipart=True, charset="cp1251")
+    form.add_field(name, "Ольга")
     form.add_field("file", PHOTO, filename="harbour.jpg")
     async with client.post("/upload/", data=form) as response:
-        photo = await world.photos.get((await response.json())["id"])
-    assert (photo.caption, photo.folder) == ("Schöne Schiffe", "Hörnum")
+        problem = await response.json()
+    assert (response.status, problem["code"]) == (400, "invalid_request")
+    assert problem["detail"].startswith(f"field {name!r} is not UTF-8: send it as UTF-8")
 
 
 @pytest.mark.parametrize("preset", [" default", "Default", '"default"', "default\n", ""])

@@ -509,25 +509,33 @@ def with_xmp(copyright_: bytes) -> bytes:
     return save(Image.new("RGB", (8, 8)), "JPEG", xmp=start + copyright_ + end)
 
 
-@pytest.mark.parametrize("encoding", ["cp1252", "utf-8"])
 @pytest.mark.parametrize(
     "write",
     [with_exif, with_png_text, with_xmp, lambda text: with_iptc(dataset(2, 116, text))],
 )
-def test_undeclared_text_is_utf8_or_windows_1252(write: Any, encoding: str) -> None:
-    assert read_metadata(write(STUDIO.encode(encoding))).fields == {"copyright": STUDIO}
-
-
-@pytest.mark.parametrize("write", [with_exif, lambda text: with_iptc(dataset(2, 116, text))])
 @pytest.mark.parametrize(
     ("text", "encoding"),
     [
-        *((text, "mac_roman") for text in ("© François Lefèvre", "André", "Müller", "Sánchez")),
+        *((STUDIO, encoding) for encoding in ("utf-8", "cp1252")),
         *((text, "cp1252") for text in ("Miloš Žižka", "O\u2019Neil", "north\u2013south", "CŒURS")),
+        *((text, "mac_roman") for text in ("© François Lefèvre", "André", "Müller", "Sánchez")),
+        ("© Paweł Wiśniewski", "cp1250"),
+        ("© Ольга Смирнова", "cp1251"),
+        ("撮影 山田太郎", "cp932"),
+        ("摄影 王小明", "gb18030"),
     ],
 )
-def test_mac_roman_is_distinguished_from_windows_1252(write: Any, text: str, encoding: str) -> None:
-    assert read_metadata(write(text.encode(encoding))).fields == {"copyright": text}
+def test_an_undeclared_credit_is_read_and_published(write: Any, text: str, encoding: str) -> None:
+    photo = write(text.encode(encoding))
+    assert read_metadata(photo).fields == {"copyright": text}
+    (rendition,) = resize({ORIGINAL: photo}, ResizeParameters(sizes=(8,))).pictures
+    assert read_metadata(rendition.data).fields == {"copyright": text}
+
+
+def test_a_legacy_text_is_read_beside_the_utf_8_mark_of_its_packet() -> None:
+    packet = make_xmp({"copyright": "NAME"}).replace(b"NAME", "© Ольга Смирнова".encode("cp1251"))
+    assert "\ufeff".encode() in packet
+    assert [item.value for item in xmp_items(packet)] == ["© Ольга Смирнова"]
 
 
 @pytest.mark.parametrize(
