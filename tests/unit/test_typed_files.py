@@ -18,7 +18,6 @@ ENCODINGS: Mapping[str, Callable[[str], bytes]] = {
     "UTF-8 with a BOM": lambda text: text.encode("utf-8-sig"),
     "UTF-16": lambda text: codecs.BOM_UTF16_LE + text.encode("utf-16-le"),
     "UTF-16, big-endian": lambda text: codecs.BOM_UTF16_BE + text.encode("utf-16-be"),
-    "UTF-32": lambda text: codecs.BOM_UTF32_LE + text.encode("utf-32-le"),
 }
 LINES: Mapping[str, Callable[[str], str]] = {
     "Unix lines": str,

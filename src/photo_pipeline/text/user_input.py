@@ -6,7 +6,7 @@ for people, without the value itself, which may be a secret.
 pydantic's ``ByteSize`` and ``timedelta`` cover few of these spellings, and no pixel units or lists.
 """
 
-import codecs
+import io
 import math
 import re
 import unicodedata
@@ -14,18 +14,12 @@ from collections.abc import Iterable, Mapping
 from datetime import UTC, date, datetime, time, timedelta
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Final
+from typing import Final, TextIO
 
 import webcolors
+import webencodings
 from pydantic import TypeAdapter, ValidationError
 
-_BOMS: Final = {
-    codecs.BOM_UTF8: "utf-8",
-    codecs.BOM_UTF32_LE: "utf-32-le",  # first, because it starts with the BOM of UTF-16-LE
-    codecs.BOM_UTF32_BE: "utf-32-be",
-    codecs.BOM_UTF16_LE: "utf-16-le",
-    codecs.BOM_UTF16_BE: "utf-16-be",
-}
 _QUOTES: Final = ('""', "''", "``", "“”", "„“", "\u2018\u2019")
 _COMMENT: Final = re.compile(r"(?:^|\s)#.*", re.MULTILINE)  # not the fragment of a URL
 _LINE_COMMENT: Final = re.compile(r"^#\s+.*")  # needs the space, because a name may begin with "#"
@@ -135,21 +129,29 @@ It excludes a joiner after a dot, which could disguise ``..`` because macOS igno
 def decode_text(data: bytes) -> str:
     """Decode the content of a text file.
 
-    It is UTF-8 with or without a byte order mark, or UTF-16 or UTF-32 with one. Line ends become
-    those of Unix. Raises ValueError that names the line which is not UTF-8.
+    It is UTF-8 with or without a byte order mark, or UTF-16 with one. Line ends become those of
+    Unix. Raises ValueError that names the line which is not UTF-8.
     """
-    bom = next((bom for bom in _BOMS if data.startswith(bom)), b"")
-    encoding = _BOMS.get(bom, "utf-8")
-    data = data.removeprefix(bom)
+    text: str
     try:
-        text = data.decode(encoding)
+        text, _ = webencodings.decode(data, "utf-8", "strict")
     except UnicodeDecodeError as error:
-        line = data.count(b"\n", 0, error.start) + 1
-        name = encoding.upper().removesuffix("-LE").removesuffix("-BE")
-        raise ValueError(f"is not {name} text (line {line}): save it as UTF-8") from None
+        line = error.object.count(b"\n", 0, error.start) + 1
+        raise ValueError(f"is not UTF-8 text (line {line}): save it as UTF-8") from None
     if "\0" in text:
         raise ValueError("is not text: save it as UTF-8")
     return text.replace("\r\n", "\n").replace("\r", "\n")
+
+
+def open_text(path: Path, errors: str) -> TextIO:
+    """Open a list that may be too long for ``read_text``, or a pipe; its line ends stay."""
+    file = path.open("rb")
+    _, encoding = webencodings.decode(file.peek(), "utf-8", "ignore")
+    codec = encoding.codec_info.name
+    byte_order_mark = "\ufeff".encode(codec)
+    if file.peek().startswith(byte_order_mark):
+        file.read(len(byte_order_mark))
+    return io.TextIOWrapper(file, codec, errors, newline="")
 
 
 def read_text(path: Path) -> str:

@@ -29,10 +29,9 @@ TEXT = "Zoë, 2 cafés\nhttp://a/b\n"
         TEXT.replace("\n", "\r").encode(),
         codecs.BOM_UTF16_LE + TEXT.encode("utf-16-le"),
         codecs.BOM_UTF16_BE + TEXT.encode("utf-16-be"),
-        codecs.BOM_UTF32_LE + TEXT.encode("utf-32-le"),
     ],
 )
-def test_text_files_are_read_in_every_unicode_encoding(data: bytes) -> None:
+def test_text_files_are_read_in_utf_8_and_utf_16(data: bytes) -> None:
     assert decode_text(data) == TEXT
 
 

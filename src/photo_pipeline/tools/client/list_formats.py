@@ -27,6 +27,7 @@ FIELDS: Final = (
 METADATA: Final = "metadata."
 """The prefix of columns that each contain one metadata value."""
 NEEDS_HEADER: Final = f"a table needs a header with one of the columns {', '.join(LOCATIONS)}"
+EXCEL_HINT: Final = "which Excel calls CSV UTF-8"
 MAX_TITLE_LINES: Final = 20  # lines that may precede the header of a table
 
 _COLUMNS: Final = (*LOCATIONS, "filename", *FIELDS)
@@ -37,7 +38,8 @@ _EXTENSIONS: Final = "|".join(suffix for each in FORMATS.values() for suffix in 
 _PHOTO: Final = re.compile(rf"^\W*(?:https?|s3)://|\.(?:{_EXTENSIONS})\b", re.IGNORECASE)
 _COMMENT_PREFIXES: Final = ("// ", "```")  # ignored at the beginning of a list
 _EMPTY: Final[Sequence[object]] = (None, "", [])
-_BOM: Final = "\ufeff"
+_ESCAPED_BYTE: Final = re.compile("[\udc80-\udcff]")
+"""What "surrogateescape" makes of a byte that is not UTF-8. Only a plain path may have one."""
 
 
 class Entry(NamedTuple):
@@ -59,10 +61,9 @@ class _Header(NamedTuple):
 
 def read_entries(file: Iterator[str]) -> Iterator[Entry]:
     """Yield the entries in the lines of *file*; raise ValueError if the whole list is unusable."""
-    rest = chain([next(file, "").removeprefix(_BOM)], file)
-    first_number, head = _read_head(rest)  # read ahead to detect the format
+    first_number, head = _read_head(file)  # read ahead to detect the format
     first_line = head[0].strip() if head else ""
-    lines = chain(head, rest)
+    lines = chain(head, file)
 
     if "\0" in first_line:
         yield from _numbered_entries(filter(None, _split_at_nul(lines)))
@@ -119,8 +120,9 @@ def _parse_item(value: object) -> str | Mapping[str, Any]:
 
 
 def _parse_json(text: str) -> object:
+    _require_utf_8(text)
     try:
-        return json.loads(repair_encoding(text), object_pairs_hook=_to_unique_dict)
+        return json.loads(text, object_pairs_hook=_to_unique_dict)
     except json.JSONDecodeError as error:
         raise ValueError(f"invalid JSON: {error}") from None
 
@@ -180,7 +182,7 @@ def _find_header(lines: Sequence[str]) -> _Header | None:
             declared_separator = match["separator"]
             continue
         separator = declared_separator or max(_SEPARATORS, key=line.count)
-        names = next(csv.reader([repair_encoding(line)], delimiter=separator), [])
+        names = next(csv.reader([line], delimiter=separator), [])
         known_columns = {find_word(name, _COLUMNS) for name in names} - {None}
         mentions_photo = _PHOTO.search(line)
         has_location_column = not known_columns.isdisjoint(LOCATIONS)
@@ -203,7 +205,8 @@ def is_row(line: str) -> bool:
 
 def _table_entries(lines: Iterator[str], separator: str, start: int) -> Iterator[Entry]:
     """Yield the rows of a table. *lines* begin with the header, whose line number is *start*."""
-    header = repair_encoding(next(lines))
+    header = next(lines)
+    _require_utf_8(header)
     names = next(csv.reader([header], delimiter=separator, skipinitialspace=True))
     columns = [_column(name) if clean(name) else "" for name in names]
     # Strict, because otherwise a quote that is never closed swallows the following rows.
@@ -232,10 +235,11 @@ def _table_entries(lines: Iterator[str], separator: str, start: int) -> Iterator
 def _trimmed(line: str) -> str:
     """Remove blanks after a closing quote at the end of *line*, which strict CSV forbids."""
     trimmed = line.rstrip("\r\n ")
-    return repair_encoding(f"{trimmed}\n" if trimmed.endswith('"') else line)
+    return f"{trimmed}\n" if trimmed.endswith('"') else line
 
 
 def _parse_row(columns: Sequence[str], cells: Sequence[str], separator: str) -> Mapping[str, Any]:
+    _require_utf_8("".join(cells))
     surplus = cells[len(columns) :]
     # Empty surplus cells come from a trailing separator, and are allowed. But a cell that begins
     # with a space suggests that an unquoted text such as "a, b" was split.
@@ -251,9 +255,6 @@ def _parse_row(columns: Sequence[str], cells: Sequence[str], separator: str) -> 
     )
 
 
-def repair_encoding(text: str) -> str:
-    """Decode *text* as Windows-1252 if it was not valid UTF-8, as some spreadsheets write it."""
-    # The file was read with "surrogateescape", which maps invalid bytes to these code points.
-    if text.isascii() or not any("\udc80" <= character <= "\udcff" for character in text):
-        return text
-    return text.encode(errors="surrogateescape").decode("cp1252", "replace")
+def _require_utf_8(text: str) -> None:
+    if _ESCAPED_BYTE.search(text):
+        raise ValueError(f"is not UTF-8 text: save it as UTF-8, {EXCEL_HINT}")

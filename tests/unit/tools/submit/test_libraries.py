@@ -97,7 +97,7 @@ def test_icloud_details_hide_photos_and_give_a_fallback_date(library: Library) -
     assert library.skipped == {"B.JPG": "hidden by the owner", "C.JPG": "in the trash"}
 
 
-@pytest.mark.parametrize("encoding", ["utf-16", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-8-sig"])
 def test_icloud_details_from_a_spreadsheet_hide_photos(tmp_path: Path, encoding: str) -> None:
     details = "sep=;\r\nImg Name; Hidden\r\né.jpg ; Yes\r\na.jpg;no\r\n".encode(encoding)
     write_files(tmp_path, {"Photo Details.csv": details, "é.jpg": "", "a.jpg": ""})
@@ -107,7 +107,11 @@ def test_icloud_details_from_a_spreadsheet_hide_photos(tmp_path: Path, encoding:
 def test_one_invalid_byte_in_icloud_details_reveals_no_photo(tmp_path: Path) -> None:
     details = "imgName,hidden\né.jpg,yes\n".encode("utf-8-sig") + b"\xfc.jpg,yes\n"
     write_files(tmp_path, {"Photo Details.csv": details, "é.jpg": "", "ü.jpg": "", "a.jpg": ""})
-    assert [photo.location for photo in PhotoFiles([tmp_path])] == [tmp_path / "a.jpg"]
+    problem = (
+        "cannot read the sidecar Photo Details.csv: is not UTF-8 text (line 3): "
+        "save it as UTF-8, which Excel calls CSV UTF-8"
+    )
+    assert [photo.problem for photo in PhotoFiles([tmp_path])] == [problem] * 3
 
 
 def test_every_takeout_name_brings_description_and_date(library: Library) -> None:

@@ -41,7 +41,7 @@ TABLE = (
 )
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_a_table_is_read_as_spreadsheets_save_it(tmp_path: Path, encoding: str) -> None:
     file = tmp_path / "urls.CSV"
     file.write_bytes(TABLE.encode(encoding))
@@ -56,6 +56,30 @@ def test_a_table_is_read_as_spreadsheets_save_it(tmp_path: Path, encoding: str) 
         "harbour.jpg",
     )
     assert second.fields["alt_text"] == 'Ein "Hund"\nam Strand'
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "path;title\na.jpg;Market\nb.jpg;Rynek w Łodzi nocą\n",
+        '\n{"path": "a.jpg", "title": "Market"}\n{"path": "b.jpg", "title": "Rynek w Łodzi"}\n',
+    ],
+)
+def test_an_entry_that_is_not_utf_8_fails_with_the_remedy(tmp_path: Path, text: str) -> None:
+    file = tmp_path / "list.txt"
+    file.write_bytes(text.encode("cp1250"))
+    first, second = read_list(file, tmp_path, "list.txt")
+    assert first.fields == {"title": "Market"}
+    remedy = "save it as UTF-8, which Excel calls CSV UTF-8"
+    assert second == Source("list.txt, line 3", problem=f"is not UTF-8 text: {remedy}")
+
+
+@pytest.mark.parametrize("text", ["path,metadata.Größe\na.jpg,7\n", '[{"path": "Größe.jpg"}]'])
+def test_a_header_or_json_array_that_is_not_utf_8_is_refused(tmp_path: Path, text: str) -> None:
+    file = tmp_path / "list.txt"
+    file.write_bytes(text.encode("cp1252"))
+    with pytest.raises(SettingsError, match="is not UTF-8 text: save it as UTF-8"):
+        listed(file)
 
 
 @pytest.mark.parametrize("form", ["lines", "array"])

@@ -1,15 +1,14 @@
 """Read a text file with hashes of pictures."""
 
-import codecs
-import io
 import re
 from collections.abc import Callable, Iterator, Mapping
 from itertools import zip_longest
 from pathlib import Path
-from typing import Final, TextIO
+from typing import Final
 
 from photo_pipeline.domain.removal.blocklist import MAX_BLOCKED, Likeness
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.text.user_input import open_text
 from photo_pipeline.tools.client.list_formats import MAX_TITLE_LINES
 
 MAX_LINE_LENGTH: Final = 1_000_000  # a file with a longer line is not a list, and could fill memory
@@ -92,7 +91,7 @@ def _error_message(path: Path, problems: list[str]) -> str:
 
 
 def _lines(path: Path) -> Iterator[tuple[int, str]]:
-    with _open_text(path) as file:
+    with open_text(path, "replace") as file:  # only the hashes matter, and they are ASCII
         lines = iter(lambda: file.readline(MAX_LINE_LENGTH), "")
         for number, line in enumerate(lines, 1):
             is_text = len(line) < MAX_LINE_LENGTH and "\0" not in line
@@ -102,14 +101,6 @@ def _lines(path: Path) -> Iterator[tuple[int, str]]:
                 raise SettingsError(f"{path} is not a list of hashes; pass a picture as a file")
             else:
                 raise SettingsError(f"{path.name} is neither a picture nor a list of hashes")
-
-
-def _open_text(path: Path) -> TextIO:
-    """Open *path* as UTF-8 or UTF-16. It is opened only once, because it may be a pipe."""
-    binary = path.open("rb")
-    is_utf_16 = binary.peek().startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
-    encoding = "utf-16" if is_utf_16 else "utf-8-sig"
-    return io.TextIOWrapper(binary, encoding=encoding, errors="replace")
 
 
 def _pictures(hashes: list[str]) -> Iterator[Hashes]:

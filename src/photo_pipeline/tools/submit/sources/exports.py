@@ -15,7 +15,7 @@ from photo_pipeline.domain.texts.capture_time import parse_capture_time
 from photo_pipeline.domain.texts.fields import DIGITIZED_AT, SEPARATOR, TAKEN_AT, TITLE
 from photo_pipeline.settings import MIB
 from photo_pipeline.text.user_input import decode_text, find_word
-from photo_pipeline.tools.client.list_formats import repair_encoding
+from photo_pipeline.tools.client.list_formats import EXCEL_HINT
 from photo_pipeline.tools.submit.sources.folders import MAX_READ_BYTES, Folder, fold_name
 from photo_pipeline.tools.submit.sources.skipping import HIDDEN, PRIVATE, TRASH, split_name
 
@@ -186,9 +186,8 @@ def read_icloud(data: bytes) -> Iterator[tuple[str, ExportEntry]]:
         raise ValueError(f"larger than {MAX_READ_BYTES // MIB} MiB: split it")
     try:  # a spreadsheet may have saved the file, with another encoding and separator
         text = decode_text(data)
-    except ValueError:
-        text = data.decode("utf-8-sig", "surrogateescape")  # other lines may still be UTF-8
-        text = "\n".join(map(repair_encoding, re.split("\r\n?|\n", text)))
+    except ValueError as error:
+        raise ValueError(f"{error}, {EXCEL_HINT}") from None
     if (header := _ICLOUD_HEADER.search(text)) is None:
         return
     lines = io.StringIO(text[header.start() :])
@@ -214,8 +213,9 @@ def _icloud_entry(row: Mapping[str | None, str]) -> ExportEntry:
 
 
 def _object(data: bytes) -> Mapping[str, Any]:
+    text = decode_text(data)
     try:
-        value = json.loads(data)
+        value = json.loads(text)
     except (ValueError, RecursionError):
         raise ValueError("invalid JSON") from None
     return value if isinstance(value, dict) else {}

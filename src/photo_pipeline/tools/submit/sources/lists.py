@@ -1,6 +1,5 @@
 """Read lists of photos: CSV, JSON, and plain paths or URLs."""
 
-import codecs
 import csv
 import json
 import os
@@ -9,7 +8,6 @@ import sys
 import unicodedata
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from io import DEFAULT_BUFFER_SIZE
 from pathlib import Path
 from shutil import copyfileobj
 from tempfile import NamedTemporaryFile
@@ -18,7 +16,7 @@ from typing import Any, Final
 from photo_pipeline.api.uploading.fields import parse_switch
 from photo_pipeline.domain.texts import capture_time
 from photo_pipeline.errors import InvalidRequestError, SettingsError
-from photo_pipeline.text.user_input import clean
+from photo_pipeline.text.user_input import clean, open_text
 from photo_pipeline.tools.client import list_formats
 from photo_pipeline.tools.submit.privacy import PRIVATE
 from photo_pipeline.tools.submit.sources.source import Source, normalize_s3_url, short_hash
@@ -27,7 +25,6 @@ SUFFIXES: Final = frozenset({".csv", ".json", ".jsonl", ".ndjson", ".tsv", ".txt
 
 _exists: Final = os.path.exists  # Path.exists raises an error if the name is too long
 _SCHEME: Final = re.compile(r"(?:https?|s3)://", re.IGNORECASE)
-_UTF_16_BOMS: Final = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 _REPEATED: Final = (
     "is listed again with different values, which were not imported: "
     "merge the rows, or import this one with --again for a second photo"
@@ -82,10 +79,7 @@ def read_list(path: Path, folder: Path, name: str) -> Iterator[Source]:
     unusable.
     """
     try:
-        with path.open("rb") as binary:
-            head = binary.read(DEFAULT_BUFFER_SIZE)
-        encoding = "utf-16" if head.startswith(_UTF_16_BOMS) else "utf-8"
-        with path.open(encoding=encoding, errors="surrogateescape", newline="") as file:
+        with open_text(path, "surrogateescape") as file:  # a path need not be UTF-8
             for position, value in list_formats.read_entries(file):
                 try:
                     yield _source(value, folder)
