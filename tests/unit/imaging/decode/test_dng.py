@@ -3,14 +3,17 @@
 import io
 import struct
 import sys
+from unittest.mock import patch
 
 import numpy as np
 import pytest
+import rawpy
 from PIL import Image, ImageOps
 
+from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.errors import TooManyPixelsError, UnreadableImageError, UnsupportedFormatError
 from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import profile_from_cicp
-from photo_pipeline.imaging.decode.opening import open_upright
+from photo_pipeline.imaging.decode.opening import open_noted, open_upright
 from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
 from photo_pipeline.imaging.views import Views, other_views
@@ -78,6 +81,40 @@ def test_only_the_default_crop_is_shown(margin: int) -> None:
 def test_pixels_become_square() -> None:
     data = dng(CHART.resize((60, 80), 0), sensor_tags={50718: (RATIONAL, [2, 1])})
     assert_shows(open_upright(data), CHART)
+
+
+@pytest.mark.parametrize(
+    ("box", "edit", "is_halved"),
+    [(60, None, True), (61, None, False), (30, PhotoEdit(crop=(0, 0, 0.5, 1)), False)],
+)
+def test_sensor_data_is_developed_at_half_size_if_that_is_enough(
+    box: int, edit: PhotoEdit | None, is_halved: bool
+) -> None:
+    halved = []
+
+    class Recording(rawpy.RawPy):
+        def postprocess(self, **options: object) -> np.ndarray:
+            halved.append(options["half_size"])
+            return super().postprocess(**options)
+
+    with patch.object(rawpy, "RawPy", Recording):
+        image = open_noted(dng(CHART), box, edit=edit).image
+    assert (halved, max(image.size)) == ([is_halved], box)
+    if edit is None:
+        assert_shows(image, CHART.resize(image.size, 0))
+
+
+@pytest.mark.parametrize("crop_origin", [0, 1])
+def test_cover_hides_everything_at_half_size(crop_origin: int) -> None:
+    tags = {50719: (RATIONAL, [crop_origin] * 2), 50720: (LONG, [119, 79])}
+    edit = PhotoEdit(cover=[(41 / 119, 21 / 79, 30 / 119, 30 / 79)])
+    results = []
+    for secret in ("black", "red"):
+        picture = CHART.copy()
+        start = 41 + crop_origin, 21 + crop_origin
+        picture.paste(Image.new("RGB", (30, 30), secret), start)
+        results.append(open_noted(dng(picture, sensor_tags=tags), 50, edit=edit).image)
+    assert results[0] == results[1]
 
 
 def test_lens_shading_is_corrected() -> None:

@@ -56,6 +56,16 @@ class Dng(WholeFrames):
         add_profile(self, image.info.get("icc_profile"))
         return as_mode(image, "RGB")
 
+    def draft(
+        self, _mode: str | None, size: tuple[int, int] | None, /
+    ) -> tuple[str, tuple[int, int, float, float]] | None:
+        """Develop at half the size if that is enough for *size*, which saves the demosaicing."""
+        half_size = self.width // 2, self.height // 2
+        if size is None or self.negative.rendered or max(size) > max(half_size) or 0 in half_size:
+            return None
+        self._size = half_size
+        return self.mode, (0, 0, *half_size)
+
     def other_pictures(self) -> dict[str, DngPage]:
         """Return the pages that other programs may show instead of the photo, by name."""
         negative = self.negative
@@ -104,7 +114,7 @@ class Dng(WholeFrames):
                     raise BrokenContainerError("LibRaw has found another picture")
                 correct_shading(raw, sensor.value(OPCODES))
                 pixels = raw.postprocess(
-                    half_size=2 * size[0] <= self.width,
+                    half_size=2 * size[0] <= self.negative.size[0],
                     use_camera_wb=True,
                     user_flip=0,
                     gamma=SRGB_GAMMA,
