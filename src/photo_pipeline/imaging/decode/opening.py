@@ -25,6 +25,7 @@ from photo_pipeline.imaging.decode.jpeg.truncation import (
     FASTEST_SCALE,
     hold_back_end,
     is_arithmetic,
+    is_nearly_whole,
     is_whole,
     may_be_filled,
 )
@@ -38,6 +39,7 @@ from photo_pipeline.moved_names import forward_moved_names
 forward_moved_names(__name__)
 
 DECODING_BYTES_PER_PIXEL: Final = 8  # an estimate that stages of earlier releases may import
+_TRUNCATED: Final = "The image cannot be read: the file is truncated"
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,18 +66,18 @@ def open_noted(
 ) -> Opened:
     """Decode an upload like ``open_stored``, and add notes on accepted defects.
 
-    Refuses a truncated file, even if its decoder fills in the missing pixels. A file that lacks
-    only its end marker, but no pixel, is accepted. *box* applies after the *edit*.
+    Refuses a truncated file, even if its decoder fills in the missing pixels. A JPEG that lacks
+    at most its last few blocks is accepted. *box* applies after the *edit*.
     """
     decode = partial(_open, box=box, tolerance=tolerance, edit=edit, wide_gamut=wide_gamut)
     try:
         return decode(data, strict=True, first_frame=first_frame)
     except UnreadableImageError:
-        if not _lacks_only_eoi(data):
+        if not _is_nearly_whole_jpeg(data):
             raise
         # Retry with an end marker.
         opened = decode(data.rstrip(b"\xff") + EOI, strict=False)
-        note = Note("truncated_accepted", "The end of the file is missing, but no pixel.")
+        note = Note("truncated_accepted", "The last bytes of the file are missing.")
         return replace(opened, notes=(note, *opened.notes))
 
 
@@ -143,7 +145,7 @@ def _open(
 
     # Decode, cover and crop the pixels.
     with only_our_errors():
-        # A reduced JPEG would be too small for a crop, and mix its edges with what lies outside.
+        # A reduced picture would be too small for a crop, and mix its edges with what lies outside.
         decoding_box = None if stored_crop else box
         source, size, region = _decoded(source, data, decoding_box, tolerance, strict=strict)
         image = _covered(plain(source), covered, reduced_from=full_size if region else None)
@@ -186,7 +188,7 @@ def _covered_areas(source: ImageFile, edit: PhotoEdit | None) -> list[Area]:
 
 
 def _covered(image: Image.Image, areas: list[Area], reduced_from: Size | None) -> Image.Image:
-    """Cover the *areas* of *image*, which may be a JPEG that was decoded at a smaller size."""
+    """Cover the *areas* of *image*, which may have been decoded at a smaller size."""
     if not areas:
         return image
     if reduced_from:
@@ -195,10 +197,9 @@ def _covered(image: Image.Image, areas: list[Area], reduced_from: Size | None) -
     return plain(image)  # drops the alpha if all transparent pixels are covered
 
 
-def _lacks_only_eoi(data: bytes) -> bool:
-    """Return whether *data* is a JPEG that has all its pixels, with or without its end marker."""
+def _is_nearly_whole_jpeg(data: bytes) -> bool:
     with suppress(PhotoPipelineError), only_our_errors():
-        return sniff(data[:HEAD_BYTES]) == "jpeg" and not is_arithmetic(data) and is_whole(data)
+        return sniff(data[:HEAD_BYTES]) == "jpeg" and is_nearly_whole(data)
     return False
 
 
@@ -224,14 +225,16 @@ def _decoded(
         with suppress(OSError):
             size, region = _decode(source, box, tolerance)
             return source, size, region
-        source = reopened(data)  # the file is truncated, or its decoder needs the end marker
+        if not is_whole(data):
+            raise UnreadableImageError(_TRUNCATED)
+        source = reopened(data)  # its decoder needs the end marker
     stored_width = source.width
     size, region = _decode(source, box, tolerance)
     if strict and isinstance(source, JpegImageFile):
         scale = max(1, round(stored_width / source.width))
         # libjpeg fills missing pixels with flat blocks. So check a picture whose corner is flat.
         if may_be_filled(source, scale) and not is_whole(data, scale=FASTEST_SCALE):
-            raise UnreadableImageError("The image cannot be read: the file is truncated")
+            raise UnreadableImageError(_TRUNCATED)
     return source, size, region
 
 
@@ -243,5 +246,6 @@ def _decode(
     size = full_size if box is None else fit(full_size, box)
     if box is not None and isinstance(source, JpegImageFile) and full_size == source.size:
         return load_reduced(source, size, tolerance)
+    is_reduced = source.format == "DNG" and source.draft(None, size)
     source.load()
-    return size, None
+    return size, (0, 0, *source.size) if is_reduced else None

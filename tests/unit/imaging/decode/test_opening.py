@@ -378,21 +378,42 @@ def test_a_jpeg_may_lack_its_end_marker(progressive: bool, missing: int) -> None
 
 
 @pytest.mark.parametrize("progressive", [False, True])
-@pytest.mark.parametrize("missing", [10, 100, 3000])
-def test_a_jpeg_must_have_all_its_pixels(progressive: bool, missing: int) -> None:
-    data = save(CAT, "JPEG", progressive=progressive)
-    with pytest.raises(UnreadableImageError):
-        open_noted(data[:-missing])
+def test_a_jpeg_may_lack_its_last_bytes(progressive: bool) -> None:
+    data = save(CAT, "JPEG", quality=92, progressive=progressive)
+    cut = open_noted(data[:-40])
+    assert codes(cut) == ["truncated_accepted"]
+    above_last_blocks = 0, 0, CAT.width, CAT.height - 17
+    assert cut.image.crop(above_last_blocks) == open_upright(data).crop(above_last_blocks)
+
+
+def test_an_appended_end_marker_does_not_hide_missing_bytes() -> None:
+    data = save(CAT, "JPEG", quality=92)
+    assert codes(open_noted(data[:-40] + b"\xff\xd9")) == ["truncated_accepted"]
 
 
 @pytest.mark.parametrize("progressive", [False, True])
-def test_a_jpeg_with_a_thumbnail_may_lack_only_its_end_marker(progressive: bool) -> None:
+@pytest.mark.parametrize("share", [0.1, 0.5, 0.9])
+def test_a_jpeg_that_lacks_more_is_refused(progressive: bool, share: float) -> None:
+    data = save(CAT, "JPEG", progressive=progressive)
+    with pytest.raises(UnreadableImageError):
+        open_noted(data[: int(len(data) * share)])
+
+
+def test_a_progressive_jpeg_needs_its_last_scan() -> None:
+    data = save(CAT, "JPEG", quality=92, progressive=True)
+    second_scan_at = data.index(b"\xff\xda", data.index(b"\xff\xda") + 1)
+    with pytest.raises(UnreadableImageError):
+        open_noted(data[: data.rindex(b"\xff\xc4", 0, second_scan_at) - 10])
+
+
+@pytest.mark.parametrize("progressive", [False, True])
+def test_a_jpeg_with_a_thumbnail_may_lack_its_end_marker(progressive: bool) -> None:
     thumbnail = b"JFXX\0\x10" + save(CAT.resize((40, 30)), "JPEG")
     segment = b"\xff\xe0" + struct.pack(">H", 2 + len(thumbnail)) + thumbnail
     data = with_segment(save(CAT, "JPEG", progressive=progressive), segment)
     assert codes(open_noted(data[:-2])) == ["truncated_accepted"]
     with pytest.raises(UnreadableImageError):
-        open_noted(data[:-100])
+        open_noted(data[:-3000])
 
 
 @pytest.mark.parametrize("share", [0.1, 0.5, 0.9])
@@ -469,4 +490,4 @@ def test_only_the_trailer_may_be_missing(format_: str, trailer: int) -> None:
     whole = open_upright(data)
     assert open_noted(data[:-trailer]).image.tobytes() == whole.tobytes()
     with pytest.raises(UnreadableImageError):
-        open_noted(data[: -trailer - 60])
+        open_noted(data[: -trailer - (600 if format_ == "JPEG" else 60)])

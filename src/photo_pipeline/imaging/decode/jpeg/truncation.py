@@ -11,12 +11,13 @@ end. Such a file counts as whole if it has its end marker.
 """
 
 import io
+from collections.abc import Iterator
 from typing import Final
 
-from PIL import Image
+from PIL import Image, ImageChops
 from PIL.JpegImagePlugin import JpegImageFile
 
-from photo_pipeline.imaging.containers.jpeg_segments import EOI, head
+from photo_pipeline.imaging.containers.jpeg_segments import EOI, SOS, head, segments
 
 ARITHMETIC: Final = frozenset({0xC9, 0xCA})  # Frame markers of arithmetic coding (table B.1).
 
@@ -31,6 +32,8 @@ the longest Huffman codes, so they are hardly ever enough to pass for a missing 
 FLAT_CORNER: Final = (64, 16)
 """Width and height of the bottom right corner, at full size. This corner is flat if libjpeg has
 filled it in, but hardly ever in a photo."""
+
+COEFFICIENTS: Final = 64  # of each block
 
 
 def is_arithmetic(data: bytes) -> bool:
@@ -59,17 +62,47 @@ def is_whole(data: bytes, scale: int = 1) -> bool:
 
     Decoding at 1/*scale* (1, 2, 4 or 8) takes half the time, but may miss the last details.
     """
+    first, *others = _completions(data, scale)
+    return all(other.tobytes() == first.tobytes() for other in others)
+
+
+def is_nearly_whole(data: bytes) -> bool:
+    """Return whether a JPEG lacks at most its last few blocks, with or without its end marker."""
+    if is_arithmetic(data):
+        return False
+    first, *others = _completions(data, 1)
+    changes = [ImageChops.difference(first, other).getbbox() for other in others]
+    first_changed_row = min((box[1] for box in changes if box), default=None)
+    if first_changed_row is None:
+        return True
+    if "progressive" in first.info:
+        _, corner_height = FLAT_CORNER
+        is_in_last_rows = first_changed_row >= first.height - corner_height - 1  # chroma bleeds
+        return is_in_last_rows and _has_last_scan(data, channels=len(first.getbands()))
+    return not may_be_filled(first, 1) or is_whole(data, FASTEST_SCALE)
+
+
+def _completions(data: bytes, scale: int) -> Iterator[Image.Image]:
+    """Decode a JPEG at 1/*scale*, once with each of the FILLERS after its data."""
     first_scan_at = head(data).end or 0  # a thumbnail before the scan has its own end marker
     end = data.rfind(EOI, first_scan_at)
     body = data if end < 0 else data[:end]
     body = body.rstrip(b"\xff")  # a fill byte would turn a filler's first byte into a marker
-    results = set()
     for filler in FILLERS:
         image = JpegImageFile(io.BytesIO(body + filler + EOI))
         image.draft(None, (image.width // scale, image.height // scale))
         image.load()
-        results.add(image.tobytes())
-    return len(results) == 1
+        yield image
+
+
+def _has_last_scan(data: bytes, channels: int) -> bool:
+    """Return whether the scans of a progressive JPEG reach the lowest bit of every coefficient."""
+    scan_headers = [data[start:end] for marker, start, end in segments(data).found if marker == SOS]
+    finished = 0
+    for scan_channels, *_, first, last, bits in scan_headers:  # ITU-T T.81, B.2.3
+        if bits % 16 == 0:  # the low four bits say how many bits are still to come
+            finished += scan_channels * (last - first + 1)
+    return finished >= channels * COEFFICIENTS
 
 
 def may_be_filled(image: Image.Image, scale: int) -> bool:
