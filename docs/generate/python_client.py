@@ -271,6 +271,8 @@ _METHODS = {
     },
     "Owners and tokens": {
         "create_token": "POST /tokens",
+        "create_share": "POST /shares",
+        "close_share": "DELETE /shares/{id}",
         "set_owner": "PUT /owners/{owner}",
         "owner": "GET /owners/{owner}",
         "owners": "GET /owners",

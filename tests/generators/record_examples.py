@@ -198,11 +198,12 @@ async def record_review(api: Recorder) -> None:
 
 
 async def record_owners(api: Recorder) -> None:
-    """Set up an owner, and create a token."""
+    """Set up an owner, and create a token and a share."""
     await api.record("putOwner", "PUT", "/owners/ada", json={"name": "Ada", "max_photos": 1000})
     await api.record("getOwner", "GET", "/owners/ada")
     await api.record("listOwners", "GET", "/owners")
     await api.record("createToken", "POST", "/tokens", json={"owner": "ada", "scopes": ["read"]})
+    await api.record("createShare", "POST", "/shares", json={"owner": "ada", "folder": "Summer"})
 
 
 async def record_operation(api: Recorder) -> None:
@@ -281,7 +282,7 @@ def shorten(value: Any, name: str = "") -> Any:
         return f"…\n{value.strip().splitlines()[-1]}"
     if isinstance(value, str):
         text = re.sub(r"worker-a-\d+", "worker-a-17", value)
-        text = re.sub(r"(?<=token[=_])[\w-]+", "Vb3…", text)
+        text = re.sub(r"(?<=token[=_]|share_)[\w-]+", "Vb3…", text)
         return text[:60] if text.startswith("data:") else text
     return value
 

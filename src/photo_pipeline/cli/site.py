@@ -129,6 +129,7 @@ def recover(
     missing renditions are made again. Photos that were uploaded after the backup of the database
     get a new status document: they keep their ids, URLs, owners and presets, but lose the metadata
     sent with them. A photo that might otherwise be more public than it was becomes private.
+    All shares are closed.
 
     Parameters
     ----------

@@ -12,6 +12,7 @@ from photo_pipeline.client.responses import (
     Decided,
     Deletion,
     Job,
+    NewShare,
     Owner,
     Page,
     ReportedPhoto,
@@ -30,8 +31,8 @@ from photo_pipeline.domain.views.visitor import VisitorPhoto
 
 __all__ = [  # noqa: RUF022  # grouped: calls, results, errors
     "Client", "SyncClient", "sign_url", "verify_webhook",
-    "Decided", "Deletion", "Detection", "Job", "OutcomeEvent", "Owner", "Page", "PhotoSummary",
-    "ReportedPhoto", "ReviewItem", "StatusDocument", "Token", "Uploaded", "UploadUrl",
-    "VisitorPhoto",
+    "Decided", "Deletion", "Detection", "Job", "NewShare", "OutcomeEvent", "Owner", "Page",
+    "PhotoSummary", "ReportedPhoto", "ReviewItem", "StatusDocument", "Token", "Uploaded",
+    "UploadUrl", "VisitorPhoto",
     "BusyError", "InvalidWebhookError", "RefusedError", "UnexpectedAnswerError", "UnreachableError",
 ]  # fmt: skip

@@ -36,6 +36,7 @@ from photo_pipeline.client.responses import (
     Decided,
     Deletion,
     Job,
+    NewShare,
     Owner,
     Page,
     ReportedPhoto,
@@ -54,7 +55,7 @@ from photo_pipeline.client.transport import (
     read_object,
 )
 from photo_pipeline.domain.document import RenditionDocument, StatusDocument
-from photo_pipeline.domain.names import VISITOR
+from photo_pipeline.domain.names import SHARE_PREFIX, VISITOR
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.domain.views.summary import PhotoSummary
@@ -72,7 +73,7 @@ IGNORED_PARAMETERS: Final = "Ignored-Parameters"
 
 
 class Client:
-    """Calls the service at *url* with an API *key* or an owner's token, and sends *headers* too.
+    """Calls the service at *url* with an API *key* or a token, and sends *headers* too.
 
     *timeout_s* limits each request, including its upload or download; a long poll adds its
     ``wait_s``. A request that takes longer raises UnreachableError.
@@ -99,6 +100,7 @@ class Client:
     ) -> None:
         authorization = {"Authorization": f"Bearer {key.strip()}"} if key else {}
         self._http = self._transport_class(url, {**authorization, **(headers or {})}, timeout_s)
+        self._is_share = (key or "").strip().startswith(SHARE_PREFIX)
 
     async def __aenter__(self) -> Self:
         self._http.open()
@@ -228,9 +230,13 @@ class Client:
         count: bool = False,
         **terms: Unpack[Terms],
     ) -> Page[VisitorPhoto]:
-        """Like ``search``, but return only public photos, with what anybody may see of them."""
+        """Like ``search``, but return only public photos, with what anybody may see of them.
+
+        With the token of a share, return the photos that the share shows.
+        """
         paging = _without_none(limit=limit, cursor=cursor, count=count or None)
-        query = query_of({**terms, **paging, "view": VISITOR})
+        view = {} if self._is_share else {"view": VISITOR}  # it would drop a guest's private photos
+        query = query_of({**terms, **paging, **view})
         return parse(VisitorPage, await self.call("GET", "photos", query=query))
 
     async def photos(self, **terms: Unpack[Terms]) -> AsyncIterator[PhotoSummary]:
@@ -454,6 +460,29 @@ class Client:
         body = {"owner": owner, "scopes": scopes, **optional_fields}
         return parse(Token, await self.call("POST", "tokens", body=body))
 
+    async def create_share(
+        self,
+        owner: Id,
+        folder: str,
+        *,
+        view: Literal["visitor", "guest"] = "visitor",
+        lifetime_s: float | None = None,
+    ) -> NewShare:
+        """Return a share that lists exactly this *folder* of *owner*, by default for 30 days.
+
+        A visitor gets its public photos. A guest also gets its private photos, and file names.
+        """
+        body = _without_none(owner=owner, folder=folder, view=view, lifetime_s=lifetime_s)
+        return parse(NewShare, await self.call("POST", "shares", body=body))
+
+    async def close_share(self, share_id: str) -> None:
+        """End a share at once, with its token and the URLs of its guests' pictures."""
+        url = self._http.url("shares", share_id)
+        async with self._http.request(
+            "DELETE", url, limit_s=MAX_CALL_S, allow_redirects=False
+        ) as response:
+            await raise_unless_status(response, HTTPStatus.NO_CONTENT)
+
     async def set_owner(self, owner: Id, **settings: Unpack[OwnerSettings]) -> Owner:
         """Change the name, the logo or the quotas of *owner*, who need not exist yet."""
         body: dict[str, object] = {**settings}
@@ -471,7 +500,7 @@ class Client:
             yield parse(Owner, item)
 
     async def erase_owner(self, owner: Id) -> Job:
-        """Revoke the tokens of *owner*, and start the job that erases all their data."""
+        """End the tokens and shares of *owner*, and start the job that erases all their data."""
         return parse(Job, await self.call("DELETE", "owners", owner))
 
     async def job(self, job_id: Id) -> Job:

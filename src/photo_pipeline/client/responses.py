@@ -68,6 +68,14 @@ class Token(TolerantModel, frozen=True):
     expires_at: datetime
 
 
+class NewShare(TolerantModel, frozen=True):
+    """A share of one folder. Hand out its ``token``, and keep its ``id`` to close it."""
+
+    id: str
+    token: str = Field(repr=False)
+    expires_at: datetime
+
+
 class Owner(TolerantModel, frozen=True):
     """A user of the platform, with quotas and the ``photos`` and ``bytes`` in use."""
 

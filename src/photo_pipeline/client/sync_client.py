@@ -120,6 +120,8 @@ class SyncClient:
     preserve = _blocking(Client.preserve)
     reviewed_picture = _blocking(Client.reviewed_picture)
     create_token = _blocking(Client.create_token)
+    create_share = _blocking(Client.create_share)
+    close_share = _blocking(Client.close_share)
     set_owner = _blocking(Client.set_owner)
     owner = _blocking(Client.owner)
     owners = _iterating(Client.owners)

@@ -1,4 +1,4 @@
-"""The names that API keys and requests use for presets and views.
+"""The names that API keys and requests use for presets, views and shares.
 
 They are apart from the models, so that a command can read a key without importing those.
 """
@@ -20,3 +20,5 @@ VISITOR: Final = "visitor"
 """The view of a photo that an application may pass on to anybody."""
 GUEST: Final = "guest"
 """The view of a share that also has private photos, and file names."""
+
+SHARE_PREFIX: Final = "photoshare_"  # identifies a share's token without a lookup

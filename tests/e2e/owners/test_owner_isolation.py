@@ -98,6 +98,7 @@ WITHOUT_PHOTOS = {
 }
 REFUSED = {
     *("POST /uploads", "POST /tokens", "POST /photos/{id}/reprocess"),
+    *("POST /shares", "DELETE /shares/{id}"),
     "DELETE /photos/{id}/cover",
     *("GET /owners", "GET /owners/{owner}", "PUT /owners/{owner}", "DELETE /owners/{owner}"),
     *("GET /review", "POST /review/{id}", "GET /review/{id}/{rendition}", "GET /review/decisions"),

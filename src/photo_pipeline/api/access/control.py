@@ -36,13 +36,12 @@ from photo_pipeline.api.access.proxies import TrustedProxies
 from photo_pipeline.api.access.request_log import log_actor
 from photo_pipeline.api.access.rules import PUBLIC, READ, Rule, rule_of
 from photo_pipeline.api.access.shares import (
-    SHARE_PREFIX,
     SHARES,
     has_issuer,
     share_caller,
     share_id_of,
 )
-from photo_pipeline.domain.names import VISITOR
+from photo_pipeline.domain.names import SHARE_PREFIX, VISITOR
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.shares import Share
 from photo_pipeline.domain.stage import ORIGINAL

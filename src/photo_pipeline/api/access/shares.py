@@ -11,8 +11,6 @@ from photo_pipeline.domain.names import VISITOR
 from photo_pipeline.domain.shares import Share
 from photo_pipeline.storage.mongo.access.credentials import SHARE_ID_DIGITS, MongoShares
 
-SHARE_PREFIX: Final = "photoshare_"  # identifies a share's token without a lookup
-
 SHARES: Final = web.AppKey("shares", MongoShares)
 
 

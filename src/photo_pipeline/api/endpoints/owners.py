@@ -238,9 +238,9 @@ API_DOCS[put_owner] = EndpointDoc(
     "Set an owner's name and logo, which watermarks can show, and quotas. A missing field stays "
     "as it is, and `null` removes a value. You can upload photos for an owner without this "
     "request. A quota below the current usage deletes nothing, but refuses further photos.\n\n"
-    "To ban or suspend a user, set `max_per_day` to 0. That revokes the owner's tokens, sessions "
-    "and upload URLs. Their new tokens can only read, your key's uploads for them are private, and "
-    "only the undo of a job publishes their private photos. "
+    "To ban or suspend a user, set `max_per_day` to 0. That revokes the owner's tokens, shares, "
+    "sessions and upload URLs. Their new tokens can only read, your key's uploads for them are "
+    "private, and only the undo of a job publishes their private photos. "
     "Then create the job `hide` with the term `owner`, and keep its id. To lift the ban, set "
     "`null`, and create the job `unhide` with that id in `hidden_by_job`.",
     parameters=(_OWNER,),
@@ -254,8 +254,8 @@ API_DOCS[put_owner] = EndpointDoc(
     responses={200: Response("The owner.", OwnerDocument, NO_CACHE)},
 )
 API_DOCS[erase_owner] = EndpointDoc(
-    "Erase an owner. The API immediately revokes the owner's tokens, sessions and upload URLs, "
-    "and removes name, logo and unfinished uploads. A job (`erase`) then erases the owner's "
+    "Erase an owner. The API immediately revokes the owner's tokens, shares, sessions and upload "
+    "URLs, and removes name, logo and unfinished uploads. A job (`erase`) then erases the owner's "
     "photos, including deleted photos and archived copies. Only their ids remain. Photos that "
     "the job cannot erase count as `failed`. Repeat the request to retry them. The job is "
     "`done` only when every cache has accepted the purges. For an unknown owner, the job is empty.",

@@ -10,12 +10,12 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.api_keys.keys import make_token
 from photo_pipeline.api.access.control import caller_of
 from photo_pipeline.api.access.rules import READ
-from photo_pipeline.api.access.shares import SHARE_PREFIX, share_id_of
+from photo_pipeline.api.access.shares import share_id_of
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OWNERS, in_path, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.names import VISITOR
+from photo_pipeline.domain.names import SHARE_PREFIX, VISITOR
 from photo_pipeline.domain.owners import MAX_OWNER_BYTES, OwnerId
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.shares import SHARE_VIEWS, Share

@@ -25,6 +25,7 @@ async def describe_recovery(missing: MissingTakedowns, skipped: SkippedDeletions
     counts = {f"takedowns to reapply, {kind}": kinds[kind] for kind in TakedownKind}
     restored_ids = brought_back(missing.assumed.values())
     counts["deletions to skip"] = len(restored_ids)
+    counts["shares to close"] = await missing.stores.shares.count()
     removable = [photo.id async for photo in deleted_with_files(photos, blobs)]
     counts["deleted photos whose files would be removed again"] = len(removable)
     incomplete = [photo.id async for photo, _ in incomplete_photos(photos, blobs)]

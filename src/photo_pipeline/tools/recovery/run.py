@@ -142,6 +142,9 @@ async def _repair(
 
     # Note the recovery before any change, so that new events do not reuse the ids of lost events.
     await takedowns.sources.note_recovery()
+    # The backup may have shares that were closed since, and photos in their former folders.
+    shares_closed = await takedowns.stores.shares.count()
+    await takedowns.stores.shares.remove_all()
     transfers = 0 if other_dbs else await repeat_transfers(takedowns, documents.usage)
     # Apply the records now, so that later steps recreate nothing that was taken down.
     owners_erased = await takedowns.repeat_owner_erasures()
@@ -188,6 +191,7 @@ async def _repair(
         print(f"{photo_id}: only in the archive, in {folder}")  # noqa: T201
     results = {
         "deletions skipped": skipped,
+        "shares closed; create again those that you still need": shares_closed,
         "transfers repeated": transfers,
         "owner erasures reapplied": owners_erased,
         "takedowns reapplied": takedowns_repeated,

@@ -235,6 +235,7 @@ NO_ROW = """
 POST /upload/, POST /uploads, POST /uploads/{id}, POST /tus/, PATCH /tus/{id}, POST /tus/{id},
 DELETE /tus/{id}, POST /photos/download, POST /downloads, POST /tokens, POST /session,
 DELETE /session, POST /queues/{stage}, DELETE /dead/{id}, POST /dead/discard,
+POST /shares, DELETE /shares/{id},
 POST /dead/{id}/replay, DELETE /known
 """
 """These change no stored photo, or, in the last line, do what another route does."""

@@ -85,7 +85,8 @@ SECURITY_SCHEMES: Final[Json] = {
         "scheme": "bearer",
         "description": f"An API key, also accepted in `{KEY_HEADER}`. It grants some of these "
         f"scopes: {', '.join(f'`{scope}`' for scope in Scope)}. Where an operation says "
-        "so, an owner's token from `POST /tokens` is accepted too.",
+        "so, an owner's token from `POST /tokens` or a share's token from `POST /shares` is "
+        "accepted too.",
     },
     _UPLOAD: {
         "type": "apiKey",

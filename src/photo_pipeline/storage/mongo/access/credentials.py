@@ -128,6 +128,15 @@ class MongoShares:
             await self._collection.delete_one({"_id": share_id})
         return True
 
+    async def count(self) -> int:
+        """Count the shares that have not expired."""
+        with client.mongo_errors():
+            return await self._collection.count_documents(_unexpired("expires_at", timedelta()))
+
+    async def remove_all(self) -> None:
+        with client.mongo_errors():
+            await self._collection.delete_many({})
+
 
 class MongoSessions:
     """Maps browser sessions to API keys, both by their hashes."""
