@@ -3,11 +3,11 @@ import { test } from "node:test";
 import { headline, rolesToStart, waiting as waitingText } from "#page/views/operations/headline.js";
 import { busyWorkers } from "#page/views/operations/stages.js";
 
-const IDLE = { ready: 0, running: 0, retrying: 0, consumers: 0 };
+const IDLE = { ready: 0, running: 0, retrying: 0, consumers: 1 };
 
-/** A response of /queues without consumers, in which messages wait for the roles *waiting*. */
+/** A response of /queues in which the roles *waiting* have messages, but no consumer. */
 function queues(checks, waiting) {
-  const row = (role) => ({ ...IDLE, ready: Number(waiting.includes(role)) });
+  const row = (role) => (waiting.includes(role) ? { ...IDLE, ready: 1, consumers: 0 } : IDLE);
   return {
     stages: ["resize", "detect"].map((stage) => ({ stage, ...row(stage) })),
     subscribers: [{ subscriber: "archive", ...row("archive") }],
@@ -51,6 +51,14 @@ test("missing roles are named beside a missing worker", () => {
   const expected = "No worker is running for Resize. No “reconcile” process is ready.";
   assert.equal(headline(response, { n: 0 }), expected);
   assert.deepEqual(rolesToStart(response), ["resize", "reconcile"]);
+});
+
+test("all is not well while an idle stage has no worker", () => {
+  const response = queues([], []);
+  response.stages[1].consumers = 0;
+  assert.equal(headline(response, { n: 0 }), "No worker is running for Detect.");
+  assert.equal(headline(response, { n: 1, hasPhotos: true }), "1 photo failed. No worker is running for Detect.");
+  assert.deepEqual(rolesToStart(response), ["detect"]);
 });
 
 test("a stage that is retrying is named, and its photos count as waiting", () => {

@@ -50,7 +50,7 @@ async def test_failure_group_gets_a_dry_run_and_a_replay(
     await expect(failures.get_by_role("link", name="2.png")).to_be_visible()
     await failures.get_by_role("button", name="Test one").click()
     await expect(failures).to_contain_text(
-        "It still fails with the same error.", timeout=DEADLINE_MS
+        "The oldest photo still fails with the same error.", timeout=DEADLINE_MS
     )
 
     assert await broken.terminate() == 0
@@ -263,14 +263,13 @@ async def test_large_screen_is_filled_and_idle_stages_are_no_alarm(
         await browser.new_context(viewport={"width": 2560, "height": 1440}) as context,
     ):
         page = await context.new_page()
-        service.workers = 0  # nothing waits, so there need not be any
+        service.workers = 0  # nothing waits, so that is no alarm yet
         await page.goto(f"{service.url}/#/operations")
         heading = page.get_by_role("heading", level=1)
-        await expect(heading).to_have_text("All is well.")
+        await expect(heading).to_have_text("No worker is running for First.")
         alarms = page.locator(".operations .alarm, .operations [href='#i-alert']")
         await expect(alarms).to_have_count(0)
         service.waiting = 3
-        await expect(heading).to_have_text("No worker is running for First.")
         await expect(alarms).not_to_have_count(0)
         service.waiting, service.workers = 0, 1
         for number in range(12):

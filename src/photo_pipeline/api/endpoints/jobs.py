@@ -105,6 +105,9 @@ class JobStateBody(BaseModel, frozen=True, extra="forbid"):
 class JobQuery(paging.PageQuery):
     """The query parameters of the list of jobs."""
 
+    finished: bool | None = Field(
+        None, description="With `false`, only running and paused jobs; with `true`, the others."
+    )
     cursor: Annotated[str | None, matching(_NUMBER, paging.EXPECTED_CURSOR)] = Field(
         None, description=paging.CURSOR
     )
@@ -222,7 +225,7 @@ async def list_jobs(request: web.Request) -> web.Response:
     """List jobs."""
     query = read_query(request, JobQuery)
     before = int(query.cursor) if query.cursor else None
-    read = partial(request.app[SERVICES].stores.jobs.page, before)
+    read = partial(request.app[SERVICES].stores.jobs.page, before, finished=query.finished)
     jobs, cursor = await paging.read_page(read, query.limit, lambda job: str(job.id))
     page = JobPage(items=[JobDocument.of(job) for job in jobs], next_cursor=cursor)
     return paging.page_response(request, "/jobs", page, cursor)

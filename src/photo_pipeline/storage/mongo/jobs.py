@@ -166,10 +166,16 @@ class MongoJobs:
         document = await client.find_one(self._jobs, same, _WITHOUT_PLAN, sort=_NEWEST)
         return _job(document) if document else None
 
-    async def page(self, before: int | None, limit: int) -> list[StoredJob]:
+    async def page(
+        self, before: int | None, limit: int, *, finished: bool | None = None
+    ) -> list[StoredJob]:
         """Return at most *limit* jobs, newest first, that are older than the job *before*."""
-        older = {} if before is None else {"_id": {"$lt": before}}
-        found = await client.find_all(self._jobs, older, _WITHOUT_PLAN, sort=_NEWEST, limit=limit)
+        query: client.Document = {}
+        if before is not None:
+            query["_id"] = {"$lt": before}
+        if finished is not None:
+            query["finished_at"] = {"$ne": None} if finished else None
+        found = await client.find_all(self._jobs, query, _WITHOUT_PLAN, sort=_NEWEST, limit=limit)
         return [_job(document) for document in found]
 
     async def save(self, job: StoredJob) -> StoredJob | None:

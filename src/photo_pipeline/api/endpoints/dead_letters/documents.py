@@ -41,6 +41,7 @@ class DeadLetter(BaseModel):
     photo_id: str | None = Field(description="Null if the message names no photo.")
     filename: str | None = Field(description="The name of the uploaded file.")
     uploaded_by: str | None = Field(None, description=UPLOADED_BY_MEANS)
+    owner: str | None = Field(None, description="The photo's owner.")
     folder: str | None = Field(None, description=FOLDER_MEANS)
     batch: str | None = Field(None, description=BATCH_MEANS)
     metadata: Mapping[str, Any] = Field(
@@ -119,7 +120,7 @@ class DeadLetterFile(BaseModel):
 def letter_document(case: case_file.CaseFile, photo: Photo | None) -> DeadLetter:
     """Return the list item for *case*, the stored record of a dead letter."""
     # Read these fields from the photo itself, so that erasing the photo also removes them here.
-    from_photo = {"uploaded_by", "folder", "batch", "metadata"}
+    from_photo = {"uploaded_by", "owner", "folder", "batch", "metadata"}
     from_case = set(DeadLetter.model_fields) - {"filename", "error", *from_photo}
     photo_fields = {name: getattr(photo, name) for name in from_photo} if photo else {}
     return DeadLetter(

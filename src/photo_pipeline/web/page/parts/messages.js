@@ -6,13 +6,10 @@ import { listed } from "./ui.js";
 /** Failures whose cause is the uploaded file, as in domain/dead_letters/attention.py. */
 export const DAMAGED_UPLOAD_CODES = ["unreadable_image", "too_many_pixels"];
 
-/** Failures that a retry does not fix. */
-const PERMANENT = [...DAMAGED_UPLOAD_CODES, "missing_blob", "webhook_refused", "archive_corrupt"];
-
 /** The title and advice for a failure, and whether a retry can help. */
 export const failure = (code) => ({
   ...(textAt(`words.failures.${code}`) ?? textAt("words.failures.other")),
-  again: !PERMANENT.includes(code),
+  again: !DAMAGED_UPLOAD_CODES.includes(code),
 });
 
 export const tooLarge = (limit) =>

@@ -45,7 +45,11 @@ export async function followWithProgress({ id, total }, label) {
   const progress = new ProgressToast(label, total, () => stopJob(id).catch(() => {}));
   function show(job) {
     const done = total - job.left;
-    const facts = [t("operations.progress", { done, n: total }), waitingText(job)];
+    const facts = [
+      job.state === "paused" && t("operations.states.paused"),
+      t("operations.progress", { done, n: total }),
+      waitingText(job),
+    ];
     progress.show(done, facts.filter(Boolean).join(" · "));
   }
   show({ left: total });

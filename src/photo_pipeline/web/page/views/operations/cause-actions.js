@@ -11,7 +11,8 @@ import { discardGroup, dryRunGroup, replayGroup } from "../../service/failures.j
 /** Buttons for a cause, and the result of the last one; *changed* is called after a replay or a discard. */
 export function CauseActions({ cause, isEvent, changed }) {
   const { fingerprint, count: n } = cause;
-  const [helps, setHelps] = useState(failure(cause.error.code).again);
+  const helps = failure(cause.error.code).again;
+  const [isTested, setTested] = useState(false);
   const [isConfirming, setConfirming] = useState(false); // a discard
   const [isBusy, setBusy] = useState(false);
   const [result, setResult] = useState(null);
@@ -19,7 +20,8 @@ export function CauseActions({ cause, isEvent, changed }) {
   const root = useRef(null);
   useFocusFallback(root, () => safeButton.current.focus());
 
-  const showResult = (iconName, text) => setResult([icon(iconName), h("span", {}, text)]);
+  const showResult = (iconName, text) => setResult({ iconName, text, lastDiedAt: cause.last_died_at });
+  const isDisproved = result?.iconName === "check" && result.lastDiedAt !== cause.last_died_at; // by a later failure
 
   /** Run *work* with the buttons disabled, and show any error. */
   async function run(work) {
@@ -36,14 +38,14 @@ export function CauseActions({ cause, isEvent, changed }) {
   async function tryOne() {
     showResult("wait", t("operations.trying"));
     const dryRun = await dryRunGroup(fingerprint);
-    if (!dryRun.error) {
-      showResult("check", t("operations.worksNow", { time: duration(dryRun.work_ms) }));
-      setHelps(true);
-    } else if (dryRun.error.fingerprint === fingerprint) showResult("alert", t("operations.sameFault"));
+    setTested(true); // it takes only the oldest photo, and a replay may help the others
+    if (!dryRun.error) showResult("check", t("operations.worksNow", { time: duration(dryRun.work_ms) }));
+    else if (dryRun.error.fingerprint === fingerprint) showResult("alert", t("operations.sameFault", { n }));
     else showResult("alert", t("operations.otherFault", { fault: failure(dryRun.error.code).title.toLowerCase() }));
   }
 
   async function replay() {
+    setResult(null);
     const refused = await replayGroup(fingerprint);
     const [first] = refused;
     if (first) toast(t("operations.notReplayed", { n: refused.length, reason: reason(first.code, first.detail) }));
@@ -79,7 +81,7 @@ export function CauseActions({ cause, isEvent, changed }) {
       ];
     const removal = action("discard", () => setConfirming(true), { ref: safeButton, kind: "risky" });
     const dryRun = !isEvent && action("tryOne", () => run(tryOne)); // events have no dry run
-    const again = (helps || isEvent) && action("replay", () => run(replay), {}, "again");
+    const again = (helps || isTested || isEvent) && action("replay", () => run(replay), {}, "again");
     return [!helps && [removal], dryRun, again, helps && [removal]]; // a button that moved would lose the focus
   }
 
@@ -87,6 +89,10 @@ export function CauseActions({ cause, isEvent, changed }) {
     "div",
     { ref: root, class: "actions" },
     h("div", { class: "row" }, buttons()),
-    h("p", { class: "result", role: "status" }, result),
+    h(
+      "p",
+      { class: "result", role: "status" },
+      result && !isDisproved && [icon(result.iconName), h("span", {}, result.text)],
+    ),
   );
 }

@@ -3,7 +3,8 @@
 import { h, useLayoutEffect, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, copy, listed, toast } from "../../parts/ui.js";
-import { fetchJson } from "../../service/api.js";
+import { ownerText } from "../../service/owners.js";
+import { readItems } from "../../service/pages.js";
 
 const SHOWN = 12;
 const PAGE = 200;
@@ -33,32 +34,33 @@ const shortly = (text) => text && h("small", {}, text.length > MAX_LENGTH ? `${t
 
 const files = (n, name) => t(name === null ? "operations.fromUnknown" : "operations.from", { n, name });
 
+/** The items by who can send their files again: the owner, else the key or the user that has uploaded them. */
+const bySender = (items) =>
+  Map.groupBy(items, ({ owner, uploaded_by: by }) => (owner ? ownerText(owner) : (by ?? null)));
+
 /** Whom to ask: "12 files from ada and 3 files from shop"; else the folders, if the service knows nobody. */
-function senders({ uploaders = [] }, items) {
+function senders({ uploaders = [] }, { items, hasMore }) {
+  if (items.some(({ owner }) => owner)) {
+    if (hasMore) return null; // the API counts only by uploader, and each row names its owner
+    return `${listed([...bySender(items)].map(([name, some]) => files(some.length, name)))}.`;
+  }
   if (uploaders.some(({ name }) => name)) return `${listed(uploaders.map((one) => files(one.photos, one.name)))}.`;
   const folders = [...new Set(items.map(({ folder }) => folder).filter(Boolean))];
   return folders.length > 0 && folders.length < 4 && t("operations.inFolders", { folders: listed(folders) });
 }
 
 /** Read up to *limit* dead letters of a cause, newest first. */
-async function readItems(fingerprint, limit, cursor = null) {
-  const items = [];
-  do {
-    const some = Math.min(PAGE, limit - items.length);
-    const query = new URLSearchParams({ fingerprint, limit: `${some}`, ...(cursor && { cursor }) });
-    const page = await fetchJson(`/dead?${query}`);
-    items.push(...page.items);
-    cursor = page.next_cursor;
-  } while (cursor && items.length < limit);
-  return { items: items.filter((item) => item.photo_id), cursor };
+async function readLetters(fingerprint, limit) {
+  const { items, hasMore } = await readItems("/dead", { fingerprint }, limit);
+  return { items: items.filter((item) => item.photo_id), hasMore, limit };
 }
 
 /** The list as text: the files of each sender below a name. */
 function asText(items) {
-  const bySender = Map.groupBy(items, (item) => item.uploaded_by ?? null);
+  const groups = bySender(items);
   const lines = (some) => some.map((item) => [path(item), metadataText(item)].filter(Boolean).join("  ")).join("\n");
-  if (bySender.size === 1 && bySender.has(null)) return lines(items);
-  return [...bySender].map(([name, some]) => `${files(some.length, name)}:\n${lines(some)}`).join("\n\n");
+  if (groups.size === 1 && groups.has(null)) return lines(items);
+  return [...groups].map(([name, some]) => `${files(some.length, name)}:\n${lines(some)}`).join("\n\n");
 }
 
 export function CauseFiles({ cause, isEvent, isOpen }) {
@@ -68,11 +70,9 @@ export function CauseFiles({ cause, isEvent, isOpen }) {
     if (isOpen) read();
   }, [isOpen, cause.count]);
 
-  async function read(more = false) {
+  async function read(limit = found?.limit ?? SHOWN) {
     try {
-      const limit = more ? PAGE : Math.max(SHOWN, found?.items.length ?? 0);
-      const next = await readItems(fingerprint, limit, more ? found.cursor : null);
-      setFound({ ...next, items: more ? [...found.items, ...next.items] : next.items });
+      setFound(await readLetters(fingerprint, limit));
     } catch (error) {
       toast(t("operations.notRead", { reason: error.message }));
     }
@@ -80,7 +80,7 @@ export function CauseFiles({ cause, isEvent, isOpen }) {
 
   async function copyAll() {
     try {
-      const { items } = found.cursor ? await readItems(fingerprint, Infinity) : found;
+      const { items } = found.hasMore ? await readLetters(fingerprint, Infinity) : found;
       copy(asText(items), t("operations.fileList", { n: items.length }));
     } catch (error) {
       toast(t("operations.notRead", { reason: error.message }));
@@ -88,21 +88,27 @@ export function CauseFiles({ cause, isEvent, isOpen }) {
   }
 
   if (!found) return null;
-  const { items, cursor } = found;
+  const { items, hasMore } = found;
   const left = cause.count - items.length;
   const row = (item) =>
-    h("li", { key: item.id }, h("a", { href: `#/photos/${item.photo_id}` }, path(item)), shortly(metadataText(item)));
+    h(
+      "li",
+      { key: item.id },
+      h("a", { href: `#/photos/${item.photo_id}` }, path(item)),
+      item.owner && shortly(ownerText(item.owner)),
+      shortly(metadataText(item)),
+    );
   return h(
     "div",
     { class: "files" },
-    h("p", { class: "senders" }, senders(cause, items)),
+    h("p", { class: "senders" }, senders(cause, found)),
     h("ul", { class: "photos-of" }, items.map(row)),
     h(
       "p",
       { class: "row" },
-      cursor &&
+      hasMore &&
         left > 0 &&
-        button(t("operations.showMore", { n: Math.min(PAGE, left) }), { onClick: () => read(true) }),
+        button(t("operations.showMore", { n: Math.min(PAGE, left) }), { onClick: () => read(found.limit + PAGE) }),
       !isEvent && cause.count > 1 && h("a", { href: gallery(cause) }, t("operations.allPhotos", { n: cause.count })),
       items.length > 0 && button(t("uploads.copyList"), { kind: "plain", onClick: copyAll }),
     ),

@@ -6,7 +6,7 @@ import { duration, listed } from "../../parts/ui.js";
 
 const LATE_S = 60;
 
-/** Messages are waiting and there is no consumer. An idle stage or subscriber may do without one. */
+/** Messages are waiting and there is no consumer. Without messages, a missing consumer is no alarm. */
 export const isStopped = ({ consumers, ready, paused }) => !consumers && ready > 0 && !paused;
 export const isLate = (stage) => stage.oldest_s > LATE_S && !stage.paused;
 /** A cache refuses purges, or nobody sends them. It may still serve photos that were taken down. */
@@ -66,6 +66,10 @@ function isWaiting(role, queues) {
 
 const withoutProcess = (rows, queues) => rows.filter((row) => isStopped(row) && !isWaiting(roleOf(row), queues));
 
+/** The stages without a worker, even if no photo waits: the next upload would. */
+const withoutWorker = (queues) =>
+  queues.stages.filter(({ stage, consumers, paused }) => !consumers && !paused && !isWaiting(stage, queues));
+
 const missingRoles = (queues) => queues.missing_roles ?? []; // an older API may respond during an upgrade
 
 const background = (queues) => queues.background ?? { photos: 0, oldest_s: null }; // likewise
@@ -75,7 +79,8 @@ const countWaiting = (queues) =>
 
 /** The roles that an operator should start. */
 export const rolesToStart = (queues) => [
-  ...withoutProcess([...queues.stages, ...queues.subscribers], queues).map(roleOf),
+  ...withoutWorker(queues).map(roleOf),
+  ...withoutProcess(queues.subscribers, queues).map(roleOf),
   ...missingRoles(queues),
 ];
 
@@ -133,6 +138,8 @@ export function headline(queues, failed) {
     retrying > 0 && t("operations.eventsRetrying", { n: retrying }),
   ].filter(Boolean);
   if (urgent.length) return [...urgent, ...problems].join(" ");
+  const idle = withoutWorker(queues);
+  if (idle.length) return [...problems, t("operations.noWorker", names(idle))].join(" ");
   const moves = countWaiting(queues) + sum(stages, ({ running }) => running) > 0;
   if (!problems.length) return t(moves ? "operations.moving" : "operations.well");
   return [...problems, t(moves ? "operations.restMoves" : "operations.restIsWell")].join(" ");

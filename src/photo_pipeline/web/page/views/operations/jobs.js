@@ -6,25 +6,31 @@ import { undoDeletionJob } from "../../parts/restore.js";
 import { t } from "../../parts/text.js";
 import { button, dayAndTime, duration, icon, listed, toast } from "../../parts/ui.js";
 import { undoHidingJob } from "../../parts/visibility.js";
-import { fetchJson, post } from "../../service/api.js";
+import { post } from "../../service/api.js";
 import { parameters } from "../../service/chosen.js";
 import { now } from "../../service/clock.js";
 import { undoJob } from "../../service/deletion.js";
 import { isOver } from "../../service/jobs.js";
+import { readItems } from "../../service/pages.js";
 import { may, trashMs } from "../../service/session.js";
 import { readFilters } from "../gallery/terms.js";
 
-const SHOWN = 10;
-const KEPT_MS = 24 * 3600e3; // how long an ended job is shown
+export const JOBS_PAGE = 10;
+const MAX_UNFINISHED = 200; // the newest ones; the button for earlier jobs reaches the others
 
-/** Active jobs, and those of the last day; none from an API without jobs. */
-export async function readJobs() {
-  const { items } = await fetchJson(`/jobs?limit=${SHOWN}`).catch(() => ({ items: [] }));
-  return items.filter(({ finished_at: at }) => !at || now() - Date.parse(at) < KEPT_MS);
+/** The newest *limit* jobs and the unfinished ones as `items`, and whether the API `hasMore`. */
+export async function readJobs(limit) {
+  const [newest, unfinished] = await Promise.all([
+    readItems("/jobs", {}, limit),
+    readItems("/jobs", { finished: false }, MAX_UNFINISHED),
+  ]);
+  const byId = new Map([...newest.items, ...unfinished.items].map((job) => [Number(job.id), job]));
+  const items = [...byId.values()].sort((a, b) => Number(b.id) - Number(a.id));
+  return { items, hasMore: newest.hasMore };
 }
 
 /** A section that shows the jobs; *read* is called after a change. */
-export function jobsSection(jobs, read) {
+export function jobsSection({ items: jobs, hasMore }, read, showMore) {
   const change = (job, state) => async () => {
     try {
       if (waits(job) && state === "stopped") await undoJob(job.id);
@@ -43,6 +49,7 @@ export function jobsSection(jobs, read) {
       {},
       jobs.map((job) => row(job, change)),
     ),
+    hasMore && button(t("operations.earlierJobs"), { onClick: showMore }),
   );
 }
 

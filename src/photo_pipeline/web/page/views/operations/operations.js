@@ -12,14 +12,16 @@ import { now } from "../../service/clock.js";
 import { areManyDamaged, Failures, isEvent, readFailures } from "./failures.js";
 import { arePurgesLate, headline, reasons, rolesToStart, waiting } from "./headline.js";
 import { hoursSection, readHours } from "./hours.js";
-import { jobsSection, readJobs } from "./jobs.js";
+import { JOBS_PAGE, jobsSection, readJobs } from "./jobs.js";
 import { remember, stageTable, subscriberTable } from "./stages.js";
 
 const POLL_INTERVAL_MS = 2000;
 const HOURS_INTERVAL_MS = 30_000;
 
 export function OperationsView() {
-  const { status, error, read } = usePolledStatus();
+  const [jobLimit, setJobLimit] = useState(JOBS_PAGE);
+  const { status, error, read } = usePolledStatus(jobLimit);
+  const showMoreJobs = () => setJobLimit(jobLimit + JOBS_PAGE);
   useTitle(t("frame.operations"));
   useOwnerNames(); // a job may select the photos of an owner
   const skeleton = h("div", { class: "skeleton lines", role: "status", "aria-label": t("operations.reading") });
@@ -29,7 +31,8 @@ export function OperationsView() {
     error && problemNode("queues", error, read),
     !error && (status ? summary(status) : skeleton),
     // An error only hides the columns, so that causes stay open and keep the results of their dry runs.
-    status && h("div", { key: "columns", class: "columns", hidden: Boolean(error) }, columns(status, read)),
+    status &&
+      h("div", { key: "columns", class: "columns", hidden: Boolean(error) }, columns(status, read, showMoreJobs)),
   );
 }
 
@@ -56,19 +59,19 @@ function summary({ queues, causes, alarms, hours }) {
   ];
 }
 
-const columns = ({ queues, causes, jobs }, read) => [
+const columns = ({ queues, causes, jobs }, read, showMoreJobs) => [
   h(Failures, { causes, changed: read }),
   h(
     "div",
     { class: "side" },
-    jobsSection(jobs, read),
+    jobsSection(jobs, read, showMoreJobs),
     h("section", { class: "stages", "aria-label": t("operations.stages") }, stageTable(queues, read)),
     h("section", { class: "stages subscribers", "aria-label": t("operations.subscribers") }, subscriberTable(queues)),
   ),
 ];
 
 /** Return the latest `status`, the `error` of the latest poll, and a function `read` that polls at once. */
-function usePolledStatus() {
+function usePolledStatus(jobLimit) {
   const [cached] = useState({ hours: null, at: -Infinity }); // hours are read less often
 
   async function readStatus() {
@@ -77,7 +80,7 @@ function usePolledStatus() {
       const [queues, failures, jobs, hours] = await Promise.all([
         fetchJson("/queues"),
         readFailures(),
-        readJobs(),
+        readJobs(jobLimit),
         cached.hours,
       ]);
       remember(queues);
@@ -88,7 +91,7 @@ function usePolledStatus() {
     }
   }
 
-  const [result, read] = useReader(readStatus);
+  const [result, read] = useReader(readStatus, [jobLimit]);
   useLayoutEffect(() => {
     if (!result) return;
     const timer = setInterval(() => {

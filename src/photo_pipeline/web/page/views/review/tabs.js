@@ -8,7 +8,12 @@ import { latest } from "./verdicts.js";
 export function tabs(here, cause = null) {
   // Only this filter carries over: "Several at once" has no appeals, and shows detections by default.
   const query = cause === "report" ? "?cause=report" : "";
-  const views = { single: `#/review${query}`, several: `#/review/several${query}`, decisions: "#/review/decisions" };
+  const views = {
+    single: `#/review${query}`,
+    several: `#/review/several${query}`,
+    decisions: "#/review/decisions",
+    blocklist: "#/review/blocklist",
+  };
   return h(
     "nav",
     { class: "ways", "aria-label": t("review.ways.title") },

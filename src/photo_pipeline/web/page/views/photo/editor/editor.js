@@ -13,9 +13,9 @@ import {
   restored,
   rotated,
   turnedSize,
-  withCrop,
   withPoint,
   withRatio,
+  withSide,
 } from "./geometry.js";
 
 const RATIOS = ["1:1", "4:3", "3:2", "16:9", "3:4", "2:3", "9:16"];
@@ -103,8 +103,9 @@ function Editor({ photo, saved, close }) {
     const value = String(Math.round(draft.crop[index] * 1000) / 10);
     function onChange({ currentTarget: { valueAsNumber } }) {
       if (Number.isNaN(valueAsNumber)) return;
-      if (name === "width" || name === "height") setShape("");
-      setDraft(withCrop(draft, draft.crop.with(index, valueAsNumber / 100)));
+      const next = withSide(draft, index, valueAsNumber / 100);
+      if (!isSame(next.crop.slice(2), draft.crop.slice(2))) setShape("");
+      setDraft(next);
     }
     return labelled(
       name,

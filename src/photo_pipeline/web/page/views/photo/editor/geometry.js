@@ -65,6 +65,13 @@ export function withCrop(draft, wanted) {
   return withPoint({ ...draft, crop }, draft.point);
 }
 
+/** Set a typed side of the crop, by its *index*. Left and top stay as typed, and shrink a crop that has no room. */
+export function withSide(draft, index, share) {
+  if (index >= 2) return withCrop(draft, draft.crop.with(index, share));
+  const size = Math.min(draft.crop[index + 2], 1 - share);
+  return withCrop(draft, draft.crop.with(index, share).with(index + 2, size));
+}
+
 export const moved = (draft, [x, y]) => withCrop(draft, [draft.crop[0] + x, draft.crop[1] + y, ...draft.crop.slice(2)]);
 
 /**
