@@ -5,6 +5,7 @@ import { may, tokenOwner } from "./session.js";
 
 const KEPT_MS = 60_000; // a name is read again after this time, because it can change or be erased
 const IDS_AT_ONCE = 20; // the URL must stay short
+const MAX_COMPARED = 200; // owners with the words of a name: one page of the API
 const MAX_QUERY_LENGTH = 100; // characters: the API's limit
 
 const names = new Map(); // id: a name, or null
@@ -37,6 +38,15 @@ export const readOwner = async (id) => (await readOwners({ id }))[0];
 /** At most *limit* owners whose names have the *typed* words. */
 export const findOwners = async (typed, limit) =>
   typed.length > MAX_QUERY_LENGTH ? [] : readOwners({ q: typed, limit });
+
+/** Whether the whole *name* was *typed*, in any case and with any accents. */
+export const hasName = (name, typed) => name?.localeCompare(typed, "en", { sensitivity: "base" }) === 0;
+
+/** The ids of the owners whose whole name was *typed*. */
+export async function ownersNamed(typed) {
+  const found = await findOwners(typed, MAX_COMPARED);
+  return found.filter(({ name }) => hasName(name, typed)).map(({ owner }) => owner);
+}
 
 /** The name of an owner, as far as it is known. The missing names of one rendering are read together. */
 export function ownerName(id) {

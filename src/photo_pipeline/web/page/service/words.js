@@ -21,5 +21,9 @@ export function splitQuery(query) {
 
 export const excludes = (query) => splitQuery(query).excluded.length > 0;
 
+/** A query that finds the words of *query*, even those with a dash. */
+export const literally = (query) =>
+  excludes(query) ? `"${query.replace(new RegExp(`[${DOUBLE}]`, "gu"), "")}"` : query;
+
 /** The words, quoted texts and exclusions of a query, as typed and in order. */
 export const partsOf = (query) => query.match(new RegExp(String.raw`${EXCLUSION}|${QUOTED}|\S+`, "gu")) ?? [];

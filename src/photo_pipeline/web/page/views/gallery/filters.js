@@ -11,7 +11,7 @@ import { partsOf } from "../../service/words.js";
 import { forgetSearches, rememberSearch } from "./last-searches.js";
 import { pastedPhoto, Search } from "./searching.js";
 import { suggestionGroup, suggestionsFor } from "./suggestions.js";
-import { chipsOf, openDateRange, swatch } from "./terms.js";
+import { chipsOf, openDateRange, swatch, withoutDays } from "./terms.js";
 
 const open = (filters) => go(galleryUrl(filters));
 const hint = () => t(hasDescriptionSearch() ? "search.hint" : "search.hintWords");
@@ -44,15 +44,13 @@ export function toggle(text, n, value, filters) {
 }
 
 const SEVERAL = ["q", "label", "color", "folder"]; // each further one narrows the search; other kinds replace
-const DAYS = ["from", "to"];
 
 /** *filters* with another one. */
 function withFilter(filters, one) {
-  const [kinds, more] = one.filters ? [DAYS, one.filters] : [[one.kind], [one]];
   const words = one.before ? [{ kind: "q", value: one.before }] : [];
-  const stay = filters.filter(({ kind }) => SEVERAL.includes(kind) || !kinds.includes(kind));
-  // "Today" and "last 7 days" reach until now.
-  return [...stay.filter(({ kind }) => one.kind !== "from" || kind !== "to"), ...words, ...more];
+  if (one.filters) return [...withoutDays(filters), ...words, ...one.filters];
+  const stay = filters.filter(({ kind }) => SEVERAL.includes(kind) || kind !== one.kind);
+  return [...stay, ...words, one];
 }
 
 /** *filters* without the last one; of several words, without the last word. */
@@ -99,13 +97,13 @@ function order(filters) {
   );
 }
 
+const askForDays = (filters) => openDateRange(filters, (chosen) => show([...withoutDays(filters), ...chosen]));
+
 function days(filters) {
-  const others = filters.filter(({ kind }) => !DAYS.includes(kind));
-  const some = others.length < filters.length;
-  const choose = () => openDateRange(filters, (chosen) => show([...others, ...chosen]));
+  const some = withoutDays(filters).length < filters.length;
   return button(
     t(some ? "search.chosenDays" : "search.anyDay"),
-    { "aria-haspopup": "dialog", onClick: choose },
+    { "aria-haspopup": "dialog", name: "days", onClick: () => askForDays(filters) },
     "down",
   );
 }
@@ -147,8 +145,7 @@ function SearchField({ filters }) {
 
   function choose(one) {
     if (one.photo) go(`#/photos/${one.photo.id}`);
-    else if (one.kind === "days")
-      openDateRange(filters, (chosen) => show([...filters.filter(({ kind }) => !DAYS.includes(kind)), ...chosen]));
+    else if (one.kind === "days") askForDays(filters);
     else if (one.kind === "search") show(one.filters);
     else if (one.kind === "forget") {
       forgetSearches();
@@ -170,9 +167,8 @@ function SearchField({ filters }) {
     keepTyping();
     if (onlyWords) return choose(words);
     if (picked || highlighted?.kind !== "q") return choose(highlighted ?? words);
-    const id = await search.named(typed);
-    if (id) go(`#/photos/${id}`);
-    else if (input.current) choose(words);
+    const named = await search.named(typed);
+    if (input.current) choose(named ?? words);
   }
 
   async function onInput() {
@@ -251,6 +247,7 @@ function SearchField({ filters }) {
         role: "listbox",
         "aria-label": t("search.offers"),
         hidden: !isOpen,
+        tabindex: -1, // Tab would enter a list that scrolls, which then closes
         onPointerDown: ignorePress,
         onMouseDown: ignorePress,
       },

@@ -13,6 +13,7 @@ import { cannotRead, may } from "../../service/session.js";
 import { bestMatchesSection, useBestMatches } from "./best-matches.js";
 import { GalleryController } from "./controller.js";
 import { nothingFound, nothingYet, skeleton } from "./empty.js";
+import { exclusionNote } from "./exclusions.js";
 import { filterField, toggle } from "./filters.js";
 import { galleryKeys } from "./keys.js";
 import { IdOffers } from "./nothing-found.js";
@@ -61,6 +62,7 @@ export function GalleryView({ query }) {
     { ref: controller.root, class: "photos" },
     h("h1", { class: "unseen" }, t("gallery.name")),
     h("div", { class: "filters" }, filterField(filters), summary(filters)),
+    exclusionNote(filters),
     usageSection(filters),
     h(
       "div",

@@ -3,14 +3,14 @@
 import { language } from "../../parts/text.js";
 import { fetchJson } from "../../service/api.js";
 import { PARTIAL, queryOf } from "../../service/lists.js";
-import { findOwners } from "../../service/owners.js";
+import { findOwners, ownersNamed } from "../../service/owners.js";
 import { tokenOwner } from "../../service/session.js";
-import { excludes, partsOf } from "../../service/words.js";
-import { daysAsFilters } from "./terms.js";
+import { excludes, literally, partsOf } from "../../service/words.js";
+import { daysAsFilters, shownDate, withoutDays } from "./terms.js";
 import { fold, typedDays, typedMonths } from "./typed-days.js";
 
 const PAUSE_MS = 80; // debounces typing
-const TIMEOUT_MS = 500; // after Enter, for the response whether a file has this name
+const TIMEOUT_MS = 500; // after Enter, for the response whether a file or an owner has this name
 const PHOTOS = 3;
 const LABELS = 6;
 const DAYS = 4;
@@ -87,26 +87,29 @@ async function findLabels(filters, typed) {
 async function findMonths(filters, months, before) {
   const words = before ? [{ kind: "q", value: before }] : [];
   const suggestions = months.map(async ([from, to]) => {
-    const days = daysAsFilters(from, to);
-    const n = await countFound([...filters, ...words, ...days]);
+    const days = daysAsFilters(filters, from, to);
+    const n = await countFound([...withoutDays(filters), ...words, ...days]);
     return { kind: "month", filters: days, value: from, n, before };
   });
   return { days: (await Promise.all(suggestions)).filter(({ n }) => n !== 0) };
 }
 
 async function findDays(filters, typed) {
-  if (filters.some(({ kind }) => kind === "from" || kind === "to")) return {};
   for (const [end, before] of ends(typed)) {
     const months = typedMonths(end);
     if (months.length) return findMonths(filters, months, before);
     const days = typedDays(end);
     if (!days.length) continue;
     const { timeZone: zone } = Intl.DateTimeFormat().resolvedOptions();
-    const query = narrowed(filters, before, [["zone", zone], ...days.map((day) => ["day", day])]);
+    const query = narrowed(withoutDays(filters), before, [
+      ["by", shownDate(filters).name],
+      ["zone", zone],
+      ...days.map((day) => ["day", day]),
+    ]);
     const { items } = (await read("/days", query)) ?? { items: [] };
     const suggestion = ({ day, photos }) => ({
       kind: "day",
-      filters: daysAsFilters(day),
+      filters: daysAsFilters(filters, day),
       value: day,
       n: photos,
       before,
@@ -137,6 +140,22 @@ export async function findIds(filters, typed) {
 export function isNamed({ filename }, typed) {
   const [name, wanted] = [filename, typed].map(fold);
   return LIKE_A_NAME.test(typed) && (name === wanted || name.replace(/\.\w+$/, "") === wanted);
+}
+
+/** The only photo that is found, as a suggestion, if its file has the *typed* name; else null. */
+async function findNamedPhoto(filters, typed) {
+  if (!LIKE_A_NAME.test(typed)) return null;
+  const { photos, total } = await findPhotos(filters, literally(typed));
+  return total === 1 && isNamed(photos[0], typed) ? { photo: photos[0] } : null;
+}
+
+/** The filter for the only owner with the *typed* name, if it finds photos; else null. */
+async function findNamedOwner(filters, typed) {
+  if (filters.some(({ kind }) => kind === "owner")) return null;
+  const ids = await ownersNamed(typed);
+  if (ids.length !== 1) return null;
+  const filter = { kind: "owner", value: ids[0] };
+  return (await countFound([...filters, filter])) === 0 ? null : filter;
 }
 
 /** Searches for the latest input. Responses for earlier input are ignored, in whatever order they arrive. */
@@ -171,12 +190,11 @@ export class Search {
     }
   }
 
-  /** The id of the only photo that is found, if its file has the *typed* name. */
+  /** The photo or the owner with exactly the *typed* name, as a suggestion; else null. */
   async named(typed) {
-    if (!LIKE_A_NAME.test(typed)) return null;
-    const late = new Promise((go) => setTimeout(go, TIMEOUT_MS, { photos: [] }));
-    const { photos, total } =
-      this.typed === typed ? this.found : await Promise.race([findPhotos(this.#filters, typed), late]);
-    return total === 1 && isNamed(photos[0], typed) ? photos[0].id : null;
+    const late = new Promise((go) => setTimeout(go, TIMEOUT_MS, null));
+    const searches = [findNamedPhoto, findNamedOwner].map((find) => Promise.race([find(this.#filters, typed), late]));
+    const [photo, owner] = await Promise.all(searches);
+    return photo ?? owner;
   }
 }

@@ -4,7 +4,7 @@ import { h } from "../../parts/preact.js";
 import { keyName, t } from "../../parts/text.js";
 import { count, keyHint, shortDay } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
-import { ownerText } from "../../service/owners.js";
+import { hasName, ownerName, ownerText } from "../../service/owners.js";
 import { held, rendition } from "../../service/photos.js";
 import { lastSearches } from "./last-searches.js";
 import { isNamed } from "./searching.js";
@@ -18,8 +18,8 @@ const PICTURE = 56; // pixels
  * its `content`. Enter takes the `first`, unless another is highlighted.
  */
 export function suggestionsFor(filters, typed, search) {
-  const found = typed ? whileTyping(typed, search) : [["last", searches()]];
-  const usual = Object.entries(commonFilters()).map(([name, ones]) => [
+  const found = typed ? whileTyping(filters, typed, search) : [["last", searches()]];
+  const usual = Object.entries(commonFilters(filters)).map(([name, ones]) => [
     name,
     ones.filter((one) => fits(one, filters, typed)),
   ]);
@@ -70,17 +70,21 @@ function fits(one, filters, typed) {
   );
 }
 
-function whileTyping(typed, search) {
+function whileTyping(filters, typed, search) {
   const present = search.typed === typed;
-  const { photos, total, labels, days, ids = [] } = remaining(search, typed);
+  const { photos, total, labels, days, ids = [] } = remaining(filters, search, typed);
   const date = isDate(typed);
-  const filter = Object.values(commonFilters())
+  const filter = Object.values(commonFilters(filters))
     .flat()
     .some(({ text }) => fold(text) === fold(typed));
   const found =
     present && total !== null ? t(total ? "search.found" : "search.none", { n: total, words: typed }) : null;
   const named = present && total === 1 && isNamed(photos[0], typed);
-  const all = { kind: "q", value: typed, key: "all", first: !filter && !named && !(date && days.length) };
+  const isTaken = filter || named || (date && days.length > 0); // whether Enter takes one of these
+  const owners = ids.filter(({ kind }) => kind === "owner");
+  const namesakes = owners.filter(({ value }) => hasName(ownerName(value), typed));
+  const owner = !isTaken && namesakes.length === 1 ? namesakes[0] : null;
+  const all = { kind: "q", value: typed, key: "all", first: !isTaken && !owner };
   const content = [h("span", {}, found ?? t("search.search", { words: typed })), keyHint(keyName("Enter"))];
   const rows = [{ ...all, isWide: true, content }, ...photos.map((photo) => photoRow(photo, typed, !filter && named))];
   return [
@@ -94,19 +98,19 @@ function whileTyping(typed, search) {
         first: date && !n && !filter,
       })),
     ],
-    ["owner", ids.filter(({ kind }) => kind === "owner").map((one) => ({ ...one, text: ownerText(one.value) }))],
+    ["owner", owners.map((one) => ({ ...one, text: ownerText(one.value), first: one === owner }))],
     ["batch", ids.filter(({ kind }) => kind === "batch").map((one) => ({ ...one, text: one.value }))],
   ];
 }
 
 /** The results for the previous input, as far as they still match the current one. */
-function remaining({ typed: before, found }, typed) {
+function remaining(filters, { typed: before, found }, typed) {
   const days = isDate(typed) ? typedDays(typed).slice(0, 1) : [];
   const fresh = {
     photos: [],
     total: null,
     labels: [],
-    days: days.map((value) => ({ kind: "day", value, filters: daysAsFilters(value) })),
+    days: days.map((value) => ({ kind: "day", value, filters: daysAsFilters(filters, value) })),
   };
   if (before === typed) return found;
   if (!before || !typed.startsWith(before)) return fresh;

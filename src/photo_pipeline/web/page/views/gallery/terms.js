@@ -49,8 +49,38 @@ export const dayOfPhoto = (photo, byTaken) =>
 const today = () => dayValue(new Date(now()));
 const daysAgo = (days) => dayValue(new Date(now()), -days);
 
-/** Every filter that needs no typing, by the name of its group. */
-export const commonFilters = () => ({
+const UPLOADED = { name: "uploaded", kinds: ["from", "to"] };
+const TAKEN = { name: "taken", kinds: ["taken_from", "taken_to"] };
+
+/** The date by which the gallery with *filters* groups its photos, and so searches for days: its `name` and `kinds`. */
+export const shownDate = (filters) =>
+  filters.some(({ kind, value }) => kind === "order" && value === "taken") ? TAKEN : UPLOADED;
+
+/** *filters* without their range of the date that is shown. */
+export const withoutDays = (filters) => filters.filter(({ kind }) => !shownDate(filters).kinds.includes(kind));
+
+/** The filters of one day, or of all days from one to another, for the gallery with *filters*. */
+export function daysAsFilters(filters, from, to = from) {
+  const [fromKind, toKind] = shownDate(filters).kinds;
+  return [
+    { kind: fromKind, value: from },
+    { kind: toKind, value: to },
+  ];
+}
+
+/** The latest days, each with its `filters`. All but yesterday reach until now. */
+function latestDays(filters) {
+  const [kind] = shownDate(filters).kinds;
+  const since = (value, text) => ({ kind, value, text, filters: [{ kind, value }] });
+  return [
+    since(today(), t("common.today")),
+    { kind: "day", value: daysAgo(1), text: t("common.yesterday"), filters: daysAsFilters(filters, daysAgo(1)) },
+    ...[7, 30].map((n) => since(daysAgo(n - 1), t("search.lastDays", { n }))),
+  ];
+}
+
+/** Every filter that needs no typing in the gallery with *filters*, by the name of its group. */
+export const commonFilters = (filters) => ({
   state: [
     { kind: "status", value: "work", text: t("search.work") },
     { kind: "status", value: "failed", text: t("search.failed") },
@@ -61,12 +91,7 @@ export const commonFilters = () => ({
     { kind: "public", value: "true", text: t("visibility.public") },
     { kind: "public", value: "false", text: t("visibility.notPublic") },
   ],
-  uploaded: [
-    { kind: "from", value: today(), text: t("common.today") },
-    { kind: "day", value: daysAgo(1), text: t("common.yesterday"), filters: daysAsFilters(daysAgo(1)) },
-    ...[7, 30].map((n) => ({ kind: "from", value: daysAgo(n - 1), text: t("search.lastDays", { n }) })),
-    { kind: "days", text: t("search.otherDays") },
-  ],
+  [shownDate(filters).name]: [...latestDays(filters), { kind: "days", text: t("search.otherDays") }],
   preset: [
     ...presets().map(({ name }) => ({ kind: "preset", value: name, text: textOf("preset", name) })),
     { kind: "outdated", value: "true", text: t("search.outdated") },
@@ -134,17 +159,11 @@ const filterOf = (kind, value) => ({
 
 /** Parse the filters of a URL query, in their order; words, folders, days and metadata may have any value. */
 export function readFilters(query) {
-  const known = Object.values(commonFilters()).flat();
+  const known = Object.values(commonFilters([])).flat();
   return [...query]
     .filter(([kind, value]) => value && (KINDS.includes(kind) || kind.startsWith(METADATA)))
     .map(([kind, value]) => known.find((one) => one.kind === kind && one.value === value) ?? filterOf(kind, value));
 }
-
-/** The filters of one day, or of all days from one to another. */
-export const daysAsFilters = (from, to = from) => [
-  { kind: "from", value: from },
-  { kind: "to", value: to },
-];
 
 function spanText(from, to) {
   if (from === to) return dayText(from);
@@ -153,15 +172,13 @@ function spanText(from, to) {
 
 /** The chips for *filters*: one for each, but one for both ends of a date range. */
 export function chipsOf(filters) {
-  const [from, to] = ["from", "to"].map((kind) => filters.find((filter) => filter.kind === kind));
-  const together = from && to && [from, to].every(({ value }) => value.length === 10);
-  const chips = filters
-    .filter((filter) => filter.kind !== "order" && !(together && filter === to))
-    .map((filter) => ({ ...filter, filters: [filter] }));
-  if (together) {
-    const days = chips.find(({ kind }) => kind === "from");
-    days.filters = [from, to];
-    days.text = spanText(from.value, to.value);
+  const chips = filters.filter(({ kind }) => kind !== "order").map((filter) => ({ ...filter, filters: [filter] }));
+  for (const { name, kinds } of [UPLOADED, TAKEN]) {
+    const [from, to] = kinds.map((kind) => chips.find((chip) => chip.kind === kind));
+    if (from?.value.length !== 10 || to?.value.length !== 10) continue;
+    from.filters.push(...to.filters);
+    from.text = t(`search.range.${name}`, { days: spanText(from.value, to.value) });
+    chips.splice(chips.indexOf(to), 1);
   }
   return chips;
 }
@@ -180,19 +197,19 @@ export function openDateRange(filters, choose) {
     dialog.close();
     choose(days.map(([kind, value]) => ({ kind, value })));
   };
-  const quick = commonFilters().uploaded.filter(({ kind }) => kind !== "days");
+  const { name, kinds } = shownDate(filters);
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "days" },
-    h("h2", { id: "days" }, t("search.uploaded")),
+    h("h2", { id: "days" }, t(`search.groups.${name}`)),
     h(
       "p",
       { class: "quick" },
-      [{ text: t("search.anyDay") }, ...quick].map((one) =>
+      [{ text: t("search.anyDay"), filters: [] }, ...latestDays(filters)].map((one) =>
         button(one.text, {
           kind: "chip",
           onClick: () => {
             dialog.close();
-            choose(one.filters ?? (one.kind ? [one] : []));
+            choose(one.filters);
           },
         }),
       ),
@@ -200,7 +217,7 @@ export function openDateRange(filters, choose) {
     h(
       "form",
       { onSubmit: done },
-      h("p", { class: "days" }, field("from", t("search.firstDay")), field("to", t("search.lastDay"))),
+      h("p", { class: "days" }, field(kinds[0], t("search.firstDay")), field(kinds[1], t("search.lastDay"))),
       h("p", { class: "row" }, button(t("search.show"), { kind: "main", type: "submit" })),
     ),
   );

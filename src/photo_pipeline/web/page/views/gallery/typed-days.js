@@ -35,6 +35,8 @@ export function typedDays(text) {
   );
   const numbers = words.filter((word) => /^\d/.test(word)).map(Number);
   const names = words.filter((word) => !/^\d/.test(word));
+  // The gallery's headings begin with the weekday.
+  if (names.length === 2 && numbers.length && weekdayNames().some((each) => begins(each, names[0]))) names.shift();
   if (!words.length || names.length > 1) return [];
   const found = names.length ? named(names[0], numbers, today) : numbered(words, numbers, today);
   return [...new Set(found.filter(Boolean))]

@@ -1,7 +1,7 @@
 // The log of decisions, the latest first. Pictures are hidden until the moderator asks for one.
 
 import { useFocusFallback, useMount } from "../../parts/hooks.js";
-import { ownerLabel, useOwnerNames } from "../../parts/owner.js";
+import { ownerLabel, typedOwner, useOwnerNames } from "../../parts/owner.js";
 import { h, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
@@ -158,11 +158,12 @@ const ownerNode = (/** @type {Api.ReviewItem} */ { owner, owner_name: name }) =>
 /** The form that adds a photo's id or an owner to the *filters*. */
 function searchForm(filters) {
   const field = (name) => h("input", { type: "text", name, defaultValue: filters[name], autocomplete: "off" });
-  function onSubmit(event) {
+  async function onSubmit(event) {
     event.preventDefault();
     const { id, owner } = event.currentTarget.elements;
     const photoId = id.value.match(PHOTO_ID)?.[0] ?? id.value.trim(); // a report often has the URL of a picture
-    go(decisionsUrl({ ...filters, id: photoId, owner: owner.value.trim() }));
+    const ownerId = await typedOwner(owner.value.trim());
+    if (ownerId !== null) go(decisionsUrl({ ...filters, id: photoId, owner: ownerId }));
   }
   return h(
     "form",

@@ -1,5 +1,6 @@
 // The filters of the trash: an owner, a period, and the job that has deleted the photos. The URL keeps them.
 
+import { typedOwner } from "../../parts/owner.js";
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, go, icon } from "../../parts/ui.js";
@@ -43,10 +44,12 @@ export function filterForm(terms) {
   const timeField = (name) =>
     field(name, { type: "datetime-local", defaultValue: terms[name] && localValue(terms[name]) });
 
-  function onSubmit(event) {
+  async function onSubmit(event) {
     event.preventDefault();
     const fields = event.currentTarget.elements;
-    const chosen = { owner: fields.owner?.value.trim(), deleted_by_job: terms.deleted_by_job };
+    const owner = await typedOwner(fields.owner?.value.trim());
+    if (owner === null) return;
+    const chosen = { owner, deleted_by_job: terms.deleted_by_job };
     for (const [name, extraMs] of Object.entries(PERIOD)) {
       const { value } = fields[name];
       if (value) chosen[name] = new Date(Date.parse(value) + extraMs).toISOString();
