@@ -43,6 +43,11 @@ class CallerDocument(BaseModel):
     owner: str | None = Field(
         None, exclude_if=lambda owner: owner is None, description="The owner of a token."
     )
+    view: str | None = Field(
+        None,
+        exclude_if=lambda view: view is None,
+        description="`visitor` if the key reads only what is public. Otherwise missing.",
+    )
     fixed: list[str] = Field(
         [], exclude_if=lambda names: not names, description="The fields that a token cannot edit."
     )
@@ -104,6 +109,7 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
     scopes = [scope for scope in Scope if scope in caller.scopes]
     notice = request.app[ACCESS].notice() if Scope.OPERATE in scopes else None
     document = CallerDocument(name=caller.name, scopes=scopes, owner=caller.owner, notice=notice)
+    document.view = caller.limits.view
     settings = request.app[SERVICES].settings
     if scopes:
         document.trash_s = settings.store.trash_s

@@ -5,6 +5,9 @@ import { presets } from "./presets.js";
 
 export const isSigned = (url) => url.includes("sig=");
 
+/** Whether a photo has failed before detection gave its verdict, so that it waits for nothing. */
+export const hasFailedUnchecked = ({ status, moderation }) => status === "failed" && moderation?.verdict === "pending";
+
 /**
  * The reason why visitors get no picture of a photo, as a key of the texts `visibility.reasons`; null if they get one.
  * @param {Partial<Photo> | Api.PhotoSummary | Api.StatusDocument} photo
@@ -12,6 +15,7 @@ export const isSigned = (url) => url.includes("sig=");
 export function whyNotPublic(photo) {
   if (photo.private) return "private";
   if (photo.public !== false) return null; // unknown while it is uploading
+  if (hasFailedUnchecked(photo)) return "failed";
   if (held(photo)) return "held";
   if (!photo.renditions.length) return inProgress(photo) ? "waiting" : "empty";
   return photo.renditions.every((one) => one.reserved) ? "reserved" : "signed";

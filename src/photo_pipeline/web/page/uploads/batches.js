@@ -43,6 +43,7 @@ class Batch {
     this.at = record?.at ?? null;
     this.chosen = record?.chosen ?? 0;
     this.refused = record?.refused ?? [];
+    this.skipped = record?.skipped ?? []; // the names of a folder's other files
     this.over = record?.over ?? false;
   }
 
@@ -82,6 +83,11 @@ class Batch {
 
   refuse(name, { code, detail }) {
     this.refused.push({ name, code, detail });
+    this.keep();
+  }
+
+  skip(names) {
+    this.skipped = [...new Set([...this.skipped, ...names])]; // the user may choose the folder again
     this.keep();
   }
 

@@ -7,7 +7,7 @@ import { button, icon } from "../parts/ui.js";
 import { listen } from "../service/photos.js";
 import { cannotRead } from "../service/session.js";
 import { active, onBatch } from "./batches.js";
-import { timeLeft } from "./messages.js";
+import { problemCounts, timeLeft } from "./messages.js";
 
 export const showDock = () => render(h(Dock, {}), document.getElementById("dock"));
 
@@ -15,13 +15,26 @@ export const showDock = () => render(h(Dock, {}), document.getElementById("dock"
 function state() {
   // Skip an interrupted batch until its photos are read: the number would jump.
   const shown = [...active].filter(({ complete, error }) => complete || error);
-  const sum = { total: 0, over: 0, bad: 0, missing: 0, unkept: 0, left: 0, cut: false, latest: shown.at(-1) };
+  const sum = {
+    total: 0,
+    over: 0,
+    bad: 0,
+    refused: 0,
+    skipped: 0,
+    missing: 0,
+    unkept: 0,
+    left: 0,
+    cut: false,
+    latest: shown.at(-1),
+  };
   for (const batch of shown) {
     const { total, over, bad, left, sending } = batch.state;
     if (over === total && !batch.over && !batch.leaving) batch.end();
     sum.total += total;
     sum.over += over;
     sum.bad += bad;
+    sum.refused += batch.refused.length;
+    sum.skipped += batch.skipped.length;
     sum.left = Math.max(sum.left, left);
     sum.missing += batch.missing.length;
     sum.unkept += sending.filter(({ unkept }) => unkept).length;
@@ -34,7 +47,7 @@ function Dock() {
   const redraw = useRedraw();
   useMount(() => onBatch(redraw));
   useMount(() => listen(() => active.size && redraw())); // a token can fix `batch`, so a photo's own value says nothing
-  const { total, over, bad, missing, unkept, left, cut, latest } = state();
+  const { total, over, bad, refused, skipped, missing, unkept, left, cut, latest } = state();
   if (!total) return null;
   const time = over < total && !cut ? timeLeft(left) : "";
   const ended = over === total;
@@ -42,7 +55,8 @@ function Dock() {
   const result = t(cannotRead() ? "uploads.photosUploaded" : "uploads.photosReady", { n: ready });
   const notes = [
     missing > 0 && t("uploads.missing", { n: missing }),
-    bad > 0 && t("uploads.bad", { n: bad }),
+    ...problemCounts(bad - refused, refused),
+    skipped > 0 && t("uploads.skipped", { n: skipped }),
     cut && t("uploads.waitsForConnection"),
     time,
   ].filter(Boolean);

@@ -25,6 +25,12 @@ export function title(n, at) {
   return t("uploads.title", { n, date, time: clock(at) });
 }
 
+/** "1 failed" and "2 not uploaded". Only a failed file has become a photo, which the gallery counts too. */
+export const problemCounts = (failed, refused) => [
+  failed > 0 && t("uploads.bad", { n: failed }),
+  refused > 0 && t("uploads.refused", { n: refused }),
+];
+
 /** Names in bold, consecutive ones as "IMG_2077 to 2079"; *whole* keeps the extensions. */
 export function namesNode(names, whole) {
   const found = ranges(names, whole);

@@ -7,6 +7,7 @@ import { now } from "../../service/clock.js";
 import { galleryUrl } from "../../service/lists.js";
 import { held } from "../../service/photos.js";
 import { may, mayEdit, tokenOwner } from "../../service/session.js";
+import { hasFailedUnchecked } from "../../service/visibility.js";
 import { cameraNode } from "./camera.js";
 import { detectedDetails } from "./detection.js";
 import { alikeNode } from "./duplicates.js";
@@ -76,7 +77,7 @@ function notices(state) {
   return [
     photo.status === "failed" && broken(photo, state.letter),
     replacement(photo),
-    held(photo) && waiting(state),
+    held(photo) && !hasFailedUnchecked(photo) && waiting(state),
     approved(photo),
     reported(photo),
     preserved(photo),

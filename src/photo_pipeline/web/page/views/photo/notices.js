@@ -42,8 +42,7 @@ export function broken(photo, letter) {
     { class: "notice alarm" },
     h("h2", {}, icon("alert"), title),
     h("p", {}, advice),
-    may("operate") &&
-      h("p", { class: "row" }, h(RetryButton, { key: photo.finished_at, photo, kind: again ? "main" : null })),
+    again && may("operate") && h("p", { class: "row" }, h(RetryButton, { key: photo.finished_at, photo })),
     h(
       Fold,
       { name: "error" },
@@ -59,7 +58,7 @@ export function broken(photo, letter) {
   );
 }
 
-function RetryButton({ photo, kind }) {
+function RetryButton({ photo }) {
   const [disabled, setDisabled] = useState(false);
   async function onClick() {
     setDisabled(true);
@@ -71,7 +70,7 @@ function RetryButton({ photo, kind }) {
       setDisabled(false);
     }
   }
-  return button(t("common.tryAgain"), { kind, disabled, onClick }, "again");
+  return button(t("common.tryAgain"), { kind: "main", disabled, onClick }, "again");
 }
 
 /** @param {import("./state.js").PhotoState} state */

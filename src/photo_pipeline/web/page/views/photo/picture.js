@@ -69,7 +69,8 @@ function Picture({ state, style }) {
   const image = useImage(sharpest, photo);
   const nothing = (iconName, reason = iconName) =>
     h("div", { class: "nothing", style }, icon(iconName), h("p", {}, t(`photo.noPicture.${reason}`)));
-  if (!url && held(photo)) return nothing("hidden", isRejected(photo) ? "rejected" : "hidden");
+  const isModerated = held(photo) && photo.moderation.verdict !== "pending";
+  if (!url && isModerated) return nothing("hidden", isRejected(photo) ? "rejected" : "hidden");
   if (!url) return nothing(photo.status === "failed" ? "alert" : "wait");
   if (image.isBroken) return nothing("alert", "unknown");
 

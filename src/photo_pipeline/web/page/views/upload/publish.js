@@ -53,8 +53,8 @@ export function Publish({ batch, ready }) {
     h(
       "header",
       {},
-      h("h2", {}, t(ready.some((photo) => photo.public === false) ? "sharing.title" : "uploads.publish", { n })),
-      h("select", { "aria-label": t("uploads.picture"), value: name, onChange: choose }, options),
+      h("h2", {}, t("sharing.title", { n })),
+      h("select", { "aria-label": t("sharing.picture"), value: name, onChange: choose }, options),
     ),
     h(
       "p",

@@ -1,4 +1,4 @@
-// The unusable files of a batch by reason, as a list that can be copied.
+// The unusable files of a batch by reason, as a list that can be copied, and the files that were skipped.
 
 import { failure } from "../../parts/messages.js";
 import { h } from "../../parts/preact.js";
@@ -20,7 +20,7 @@ export function refusedFilesNode(batch) {
     h(
       "header",
       {},
-      h("h2", {}, t("uploads.bad", { n: bad })),
+      h("h2", {}, t("uploads.unusable", { n: bad })),
       button(t("uploads.copyList"), {
         kind: "plain",
         onClick: () => copy(list(), t("uploads.list")),
@@ -46,3 +46,9 @@ export function refusedFilesNode(batch) {
       button(t("uploads.tryAgain", { n: retryable.length }), { onClick: () => retryPhotos(retryable) }, "again"),
   ];
 }
+
+export const skippedFilesNode = ({ skipped }) => [
+  h("header", {}, h("h2", {}, t("uploads.skipped", { n: skipped.length }))),
+  h("p", {}, namesNode(skipped, true)),
+  h("p", { class: "soft" }, t("uploads.skippedHelp")),
+];

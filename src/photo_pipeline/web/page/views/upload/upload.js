@@ -15,12 +15,12 @@ import { isFixed, mayEdit } from "../../service/session.js";
 import { openLinks } from "../../sharing/links.js";
 import { batchOf, onBatch } from "../../uploads/batches.js";
 import { choose } from "../../uploads/choose.js";
-import { namesNode, timeLeft, title } from "../../uploads/messages.js";
+import { namesNode, problemCounts, timeLeft, title } from "../../uploads/messages.js";
 import { leaveOut } from "../../uploads/missing.js";
 import { creditChosen } from "../gallery/selection/credit.js";
 import { Squares } from "./grid.js";
 import { Publish } from "./publish.js";
-import { refusedFilesNode } from "./refused-files.js";
+import { refusedFilesNode, skippedFilesNode } from "./refused-files.js";
 
 export function UploadView({ id }) {
   const batch = batchOf(id);
@@ -34,7 +34,7 @@ export function UploadView({ id }) {
   const list = useMemo(() => listOf([{ kind: "batch", value: id }], `#/uploads/${encodeURIComponent(id)}`), []);
   const failed = useSameList(state.failed);
   const refusedFiles = useMemo(() => refusedFilesNode(batch), [failed, batch.refused.length]);
-  const name = title(state.total, batch.at ?? firstUpload(all));
+  const name = title(state.total - batch.refused.length, batch.at ?? firstUpload(all));
 
   useTitle(name);
   useKeys({
@@ -85,6 +85,7 @@ export function UploadView({ id }) {
         batch.missing.length > 0 && h("section", { class: "missing-files" }, h(MissingFiles, { batch })),
         ready.length > 0 && h("section", { class: "publish" }, h(Publish, { batch, ready })),
         state.bad > 0 && h("section", { class: "refused-files" }, refusedFiles),
+        batch.skipped.length > 0 && h("section", { class: "refused-files" }, skippedFilesNode(batch)),
         h(Squares, { photos: all }),
       ),
   );
@@ -107,7 +108,7 @@ function focusOn(node) {
 }
 
 /** The progress of a batch. */
-function progressNodes(batch, { total, over, ready, held, sending, untracked, work, bad, left }, by) {
+function progressNodes(batch, { total, over, ready, held, sending, untracked, work, failed, left }, by) {
   const unkept = sending.filter((photo) => photo.unkept).length;
   const cut = sending.some((photo) => photo.cut);
   const states = [
@@ -117,7 +118,7 @@ function progressNodes(batch, { total, over, ready, held, sending, untracked, wo
     work > 0 && t("uploads.inWork", { n: work }),
     sending.length > 0 && t(cut ? "uploads.cutOff" : "uploads.sending", { n: sending.length }),
     batch.missing.length > 0 && t("uploads.missing", { n: batch.missing.length }),
-    bad > 0 && t("uploads.bad", { n: bad }),
+    ...problemCounts(failed.length, batch.refused.length),
     !cut && over < total && timeLeft(left),
   ];
   return [

@@ -8,7 +8,7 @@ import { button, emptyView } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { may } from "../../service/session.js";
 import { choose } from "../../uploads/choose.js";
-import { title } from "../../uploads/messages.js";
+import { problemCounts, title } from "../../uploads/messages.js";
 import { records } from "../../uploads/records.js";
 import { UploadView } from "./upload.js";
 
@@ -67,13 +67,12 @@ function withOwnRecords(items, isComplete) {
 function row({ id, at, photos, by, refused }) {
   const { done = 0, failed = 0, queued = 0, processing = 0 } = photos;
   const work = queued + processing;
-  const bad = failed + refused;
-  const n = done + work + bad;
-  if (!n) return null; // all of them are deleted
+  const n = done + work + failed;
+  if (!n && !refused) return null; // all of them are deleted
   const states = [
     done > 0 && t("uploads.processed", { n: done }),
     work > 0 && t("uploads.inWork", { n: work }),
-    bad > 0 && t("uploads.bad", { n: bad }),
+    ...problemCounts(failed, refused),
     by.length > 0 && t("uploads.sentBy", { names: by.join(", ") }),
   ];
   return h(
