@@ -1,6 +1,7 @@
 // Requests to the API. Every URL is relative to the page, which a proxy may serve below a prefix.
 
 import { reason } from "../parts/text.js";
+import { watchProgress } from "./stalls.js";
 
 /** The URL at which this browser reaches an API path, such as `/photos/…`, or a public URL. */
 export const apiUrl = (path) => {
@@ -28,6 +29,11 @@ export class ApiError extends Error {
   get message() {
     return reason(this.code, this.detail);
   }
+
+  /** Whether the API has refused the request. After any other failure, the request may have taken effect. */
+  get isRefusal() {
+    return this.status >= 400 && this.status < 500;
+  }
 }
 
 const keyNeeded = new EventTarget();
@@ -35,6 +41,36 @@ const keyNeeded = new EventTarget();
 /** Call *listener* whenever the API responds with 401. */
 export const onKeyNeeded = (listener) => keyNeeded.addEventListener("needed", listener);
 export const reportKeyNeeded = () => keyNeeded.dispatchEvent(new Event("needed"));
+
+/** Return the `response` and its `text`. Throws ApiError if the connection breaks or stalls before the last byte. */
+async function fetchText(url, options) {
+  const controller = new AbortController();
+  const { advance, stop } = watchProgress(() => controller.abort());
+  const watched = new TransformStream({
+    transform(chunk, stream) {
+      advance();
+      stream.enqueue(chunk);
+    },
+  });
+  try {
+    const response = await fetch(url, { ...options, signal: controller.signal });
+    const text = await new Response(response.body?.pipeThrough(watched)).text();
+    return { response, text };
+  } catch {
+    throw new ApiError(0);
+  } finally {
+    stop();
+  }
+}
+
+/** Return undefined for a *text* that is no JSON, such as a proxy's error page. */
+export function parseJson(text) {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
 
 /**
  * Return the JSON of a successful response, else throw ApiError.
@@ -49,13 +85,8 @@ export async function fetchJson(
   /** @type {Record<string, string>} */
   const headers = body ? { "Content-Type": type } : {};
   if (revision) headers["If-Match"] = `"${revision}"`;
-  let response;
-  try {
-    response = await fetch(apiUrl(path), { method, headers, body: body && JSON.stringify(body) });
-  } catch {
-    throw new ApiError(0);
-  }
-  const content = await response.json().catch(() => ({}));
+  const { response, text } = await fetchText(apiUrl(path), { method, headers, body: body && JSON.stringify(body) });
+  const content = parseJson(text) ?? {};
   if (response.ok) return content;
   if (response.status === 401 && !quiet) reportKeyNeeded();
   throw new ApiError(response.status, content, response.headers.get("Retry-After"));

@@ -59,6 +59,8 @@ export function fieldValue(text, name) {
   return name === "metadata" ? parseObject(text) : tidy(text) || null;
 }
 
+export const isSameText = (a, b, name) => JSON.stringify(fieldValue(a, name)) === JSON.stringify(fieldValue(b, name));
+
 /**
  * The value to send when the user has changed the text *before* to *text*. For metadata, that is only the difference,
  * so that keys which a program has written meanwhile stay, and so do 64-bit numbers, which JavaScript rounds.

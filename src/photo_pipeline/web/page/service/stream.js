@@ -4,6 +4,7 @@ import { apiUrl, fetchJson, reportKeyNeeded } from "./api.js";
 import { now, setClock } from "./clock.js";
 import { applyChange, merge, photos } from "./photos.js";
 import { cannotRead } from "./session.js";
+import { MAX_STALL_MS, onStall } from "./stalls.js";
 
 const MAX_RETRY_DELAY_MS = 30_000;
 const QUIET_MS = 2000; // a shorter disconnect is not shown
@@ -34,7 +35,9 @@ export function connect() {
   const query = new URLSearchParams({ photos: "true", ...(latest && { since: latest }) });
   const opened = new WebSocket(apiUrl(`/ws?${query}`).replace(/^http/, "ws"));
   socket = opened;
+  const opening = setTimeout(() => opened.close(), MAX_STALL_MS);
   opened.addEventListener("open", () => {
+    clearTimeout(opening);
     failures = 0;
     disconnectedAt = 0;
     connections += 1;
@@ -42,14 +45,18 @@ export function connect() {
   });
   opened.addEventListener("message", (event) => receive(JSON.parse(event.data)));
   opened.addEventListener("close", () => {
+    clearTimeout(opening);
     if (socket !== opened) return;
-    if (!disconnectedAt) {
-      disconnectedAt = now();
-      setTimeout(() => disconnectedAt && emit("cut", disconnectedAt), QUIET_MS);
-    }
+    noteDisconnect();
     timer = setTimeout(retry, Math.min(MAX_RETRY_DELAY_MS, 1000 * 2 ** failures));
     failures += 1;
   });
+}
+
+function noteDisconnect() {
+  if (disconnectedAt) return;
+  disconnectedAt = now();
+  setTimeout(() => disconnectedAt && emit("cut", disconnectedAt), QUIET_MS);
 }
 
 /** Browsers hide why a WebSocket was refused, so an HTTP request checks whether a key is needed. */
@@ -83,3 +90,10 @@ export function reconnect() {
   connect();
 }
 addEventListener("online", reconnect);
+
+// A page cannot see the pings of its WebSocket, so only a stalled request reveals that the stream may hang too.
+onStall(() => {
+  if (socket?.readyState !== WebSocket.OPEN) return;
+  noteDisconnect();
+  reconnect();
+});

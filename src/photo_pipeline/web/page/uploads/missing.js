@@ -4,7 +4,7 @@ import { t } from "../parts/text.js";
 import { go, toast } from "../parts/ui.js";
 import { may } from "../service/session.js";
 import { active, batchOf, newKey, reportBatch } from "./batches.js";
-import { finish, forgetUploads, interrupted } from "./persistence.js";
+import { finish, forgetUploads, interrupted, isStorageOpen } from "./persistence.js";
 import { enqueue } from "./queue.js";
 import { records } from "./records.js";
 import { terminate } from "./resumable.js";
@@ -92,7 +92,7 @@ function fieldsOfMissing({ preset, folder = "", key, isPrivate: wasPrivate }, ar
  * uploads to what belongs to them; what is new belongs to null.
  */
 export async function recall(files, preset, isPrivate) {
-  await known;
+  if (await isStorageOpen()) await known;
   const byName = Map.groupBy(earlier, ({ name, size }) => `${size} ${name}`);
   const found = new Map();
   const add = (batch, upload) => found.set(batch, [...(found.get(batch) ?? []), upload]);

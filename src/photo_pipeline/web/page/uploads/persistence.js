@@ -8,6 +8,7 @@ const MAX_KEPT_BYTES = 256e6; // per batch: copying more would slow it down
 const MAX_AGE_MS = 24 * 3600e3; // of stored bytes: the service keeps an Idempotency-Key for as long
 const MAX_NAME_AGE_MS = 30 * MAX_AGE_MS;
 const RESPONSE_TIMEOUT_MS = 400;
+const MAX_OPENING_MS = 10_000; // some versions of Safari never respond
 
 /** The id of this tab, which survives a reload. */
 let tab;
@@ -34,9 +35,14 @@ const opened = new Promise((resolve, reject) => {
   request.onupgradeneeded = () => request.result.createObjectStore("uploads", { keyPath: "key" });
   request.onsuccess = () => resolve(request.result);
   request.onerror = () => reject(request.error);
-  setTimeout(reject, 3000, new Error("no answer")); // some versions of Safari
 });
-opened.catch(() => {}); // uploads work without it
+const openingLimit = new Promise((resolve) => setTimeout(resolve, MAX_OPENING_MS, null));
+
+/**
+ * Resolve to whether the database is open. Uploads wait for that, because a reload would lose their names before.
+ * After the limit they begin without it, and their entries are written if it opens later.
+ */
+export const isStorageOpen = async () => Boolean(await Promise.race([opened, openingLimit]).catch(() => null));
 
 async function change(work) {
   try {
@@ -87,7 +93,9 @@ export async function remember(uploads) {
   entries.forEach((entry) => names.set(entry.key, entry));
   write(entries);
   const unkept = uploads.slice(0, fitting);
-  if (await write(withBytes(fitting))) return unkept;
+  const written = write(withBytes(fitting));
+  if (!(await isStorageOpen())) return uploads;
+  if (await written) return unkept;
   // Those that are sent last need it most.
   for (let end = uploads.length; end > fitting; end -= TOGETHER) {
     const from = Math.max(fitting, end - TOGETHER);

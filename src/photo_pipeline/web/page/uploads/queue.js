@@ -2,11 +2,12 @@
 
 import { tooLarge } from "../parts/messages.js";
 import { t } from "../parts/text.js";
-import { ApiError, apiUrl, onKeyNeeded, reportKeyNeeded } from "../service/api.js";
+import { ApiError, apiUrl, onKeyNeeded, parseJson, reportKeyNeeded } from "../service/api.js";
 import { now } from "../service/clock.js";
 import { idPrefix } from "../service/ids.js";
 import { applyChange, forget, photos, refreshQuietly, report, unsent } from "../service/photos.js";
 import { maxUploadBytes, stagesOf } from "../service/presets.js";
+import { abortOnStall } from "../service/stalls.js";
 import { earlyChanges, whileUploading } from "../service/unknown-photos.js";
 import { newKey, reportBatch } from "./batches.js";
 import { finish, remember, tidy } from "./persistence.js";
@@ -49,6 +50,7 @@ export async function enqueue(batch, chosen) {
     key: key ?? newKey(),
     kept,
     tries: 0,
+    stalls: 0,
     offset: 0,
     photo: null,
   }));
@@ -157,6 +159,12 @@ async function run(upload) {
 async function send(upload) {
   const { batch, file, preset, isPrivate, folder, key, photo } = upload;
   const fields = { preset, ...(isPrivate && { private: "true" }), ...(folder && { folder }), batch: batch.id };
+  const onRequest = (/** @type {XMLHttpRequest} */ request) => {
+    abortOnStall(request, upload.stalls);
+    request.addEventListener("abort", () => {
+      upload.stalls += 1;
+    });
+  };
   const onProgress = (sent, total) => {
     photo.sending = sent / total;
     report(photo);
@@ -168,15 +176,16 @@ async function send(upload) {
   photo.pause = undefined;
   photo.cut = false;
   const request = await (file.size < MIN_RESUMABLE_BYTES
-    ? sendForm(file, key, fields, onProgress)
-    : sendResumably(file, key, fields, onResume, onProgress));
+    ? sendForm(file, key, fields, { onRequest, onProgress })
+    : sendResumably(file, key, fields, { onRequest, onResume, onProgress }));
   const { status } = request;
   const header = (name) => request.getResponseHeader(name);
-  if (status === 202) return { id: bodyOf(request).id, replayed: header("Idempotency-Replayed") };
+  const body = parseJson(request.responseText);
+  if (status === 202) return { id: body.id, replayed: header("Idempotency-Replayed") };
   if (header("Photo-Id")) return { id: header("Photo-Id"), replayed: upload.offset > 0 };
   const ofProxy = status === 413 ? { code: "proxy_limit" } : undefined;
   // The browser reports a lost connection and an unreadable file as the same error.
-  const problem = status || (await isReadable(file)) ? (bodyOf(request) ?? ofProxy) : { code: "file_gone" };
+  const problem = status || (await isReadable(file)) ? (body ?? ofProxy) : { code: "file_gone" };
   throw new ApiError(status, problem, header("Retry-After"));
 }
 
@@ -184,7 +193,7 @@ async function send(upload) {
  * Send the file with XMLHttpRequest, because fetch does not report upload progress.
  * @returns {Promise<XMLHttpRequest>}
  */
-function sendForm(file, key, fields, onProgress) {
+function sendForm(file, key, fields, { onRequest, onProgress }) {
   return new Promise((resolve) => {
     const form = new FormData();
     for (const [name, value] of Object.entries({ ...fields, file })) form.append(name, value);
@@ -192,17 +201,10 @@ function sendForm(file, key, fields, onProgress) {
     request.open("POST", apiUrl("/upload/"));
     request.setRequestHeader("Idempotency-Key", key);
     request.upload.onprogress = ({ loaded, total }) => onProgress(loaded, total);
-    request.onload = request.onerror = () => resolve(request);
+    request.onloadend = () => resolve(request);
+    onRequest(request);
     request.send(form);
   });
-}
-
-function bodyOf(request) {
-  try {
-    return JSON.parse(request.responseText);
-  } catch {
-    return undefined; // a proxy's error page
-  }
 }
 
 async function isReadable(file) {

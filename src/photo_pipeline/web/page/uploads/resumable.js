@@ -4,6 +4,7 @@ import { remember, remembered } from "../parts/storage.js";
 import { ApiError, apiUrl } from "../service/api.js";
 import { now } from "../service/clock.js";
 import { idPrefix } from "../service/ids.js";
+import { watchProgress } from "../service/stalls.js";
 
 const CHUNK_BYTES = 4e6; // a proxy that buffers requests loses a whole chunk with each cut
 const REMEMBERED_MS = 48 * 3600e3; // the service keeps an upload for a day, and for another after its end
@@ -15,11 +16,17 @@ function loadLibrary() {
   library ??= new Promise((resolve, reject) => {
     const script = document.createElement("script");
     script.src = new URL("tus.js", document.querySelector("script").src).href;
-    script.onload = () => resolve(globalThis.tus);
-    script.onerror = () => {
+    function fail() {
+      stop();
       library = undefined;
       script.remove();
       reject(new ApiError(0));
+    }
+    const { stop } = watchProgress(fail);
+    script.onerror = fail;
+    script.onload = () => {
+      stop();
+      resolve(globalThis.tus);
     };
     document.head.append(script);
   });
@@ -46,10 +53,11 @@ function rememberId(key, id) {
 /**
  * Send what the service lacks of *file*; resolve with the last request, which may have failed. The queue retries.
  *
- * *onResume* is called with the bytes that the service has, and *onProgress* with those that were sent.
+ * *onRequest* is called with each request before it is sent, *onResume* with the bytes that the service has, and
+ * *onProgress* with those that were sent.
  * @returns {Promise<XMLHttpRequest>}
  */
-export async function sendResumably(file, key, fields, onResume, onProgress) {
+export async function sendResumably(file, key, fields, { onRequest, onResume, onProgress }) {
   const { Upload } = await loadLibrary();
   const id = idOf(key);
   return new Promise((resolve) => {
@@ -64,6 +72,11 @@ export async function sendResumably(file, key, fields, onResume, onProgress) {
         const id = upload.url.split("/").pop();
         upload.url = apiUrl(`/tus/${id}`); // the public URL may be of another origin
         rememberId(key, id);
+      },
+      onBeforeRequest(wrapper) {
+        const request = wrapper.getUnderlyingObject();
+        request.addEventListener("abort", () => resolve(request)); // the library would wait forever
+        onRequest(request);
       },
       onAfterResponse(request, response) {
         if (request.getMethod() !== "HEAD" || GONE.includes(response.getStatus())) return;

@@ -8,6 +8,7 @@ import { button, icon, openDialog, toast } from "../../parts/ui.js";
 import { ApiError, apiUrl, reportKeyNeeded } from "../../service/api.js";
 import { inProgress, isRejected, refreshQuietly } from "../../service/photos.js";
 import { changeSeenPicture } from "../../service/seen-picture.js";
+import { abortOnStall } from "../../service/stalls.js";
 import { pickFiles } from "../../uploads/choose.js";
 
 /** @param {Api.StatusDocument} photo */
@@ -81,6 +82,7 @@ const send = (id, revision, form, onProgress) =>
       if (status === 202) resolve(response);
       else reject(new ApiError(status, response ?? (status === 413 ? { code: "proxy_limit" } : {})));
     };
+    abortOnStall(request);
     request.send(form);
   });
 

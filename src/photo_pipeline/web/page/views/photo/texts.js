@@ -5,8 +5,8 @@ import { useMount } from "../../parts/hooks.js";
 import { h, useLayoutEffect, useRef, useState } from "../../parts/preact.js";
 import { format, t, textAt } from "../../parts/text.js";
 import { button, toast } from "../../parts/ui.js";
-import { draftOf, dropDraft, keepDraft, saveDraft } from "../../service/drafts.js";
-import { fieldChange, fieldText, fieldValue } from "../../service/fields.js";
+import { draftOf, isConflict, keepDraft, onDraftSaved, saveDraft } from "../../service/drafts.js";
+import { fieldText, isSameText } from "../../service/fields.js";
 import { galleryUrl } from "../../service/lists.js";
 import { isFixed, mayEdit } from "../../service/session.js";
 
@@ -15,8 +15,6 @@ const MAX_LENGTHS = { keywords: 5000, metadata: 100_000 };
 const FIELDS = ["alt_text", "title", "headline", "caption", "keywords", "creator", "copyright", "taken_at"];
 
 /** @typedef {{isEditing: boolean, setEditing(on: boolean): void, editTexts(): void}} Editing */
-
-const isSame = (a, b, name) => JSON.stringify(fieldValue(a, name)) === JSON.stringify(fieldValue(b, name));
 
 /**
  * The texts of a photo; *saved* gets the status document after each change.
@@ -83,24 +81,24 @@ function TextField({ photo, name, saved }) {
   const [status, setStatus] = useState(isFixed(name) ? t("photo.fixed") : "");
   const [isInvalid, setInvalid] = useState(null);
   const input = useRef(null);
-  const base = useRef(stored); // the stored text that the user has begun to change
-  if (draft === undefined) base.current = stored;
-  const unchanged = isSame(typed, stored, name) ? typed : stored; // a trailing space or comma stays
+  const unchanged = isSameText(typed, stored, name) ? typed : stored; // a trailing space or comma stays
   const value = draft ?? unchanged;
 
   useLayoutEffect(() => {
-    const isConflict = stored !== base.current && !isSame(value, stored, name);
-    if (isConflict) setStatus(t("photo.changedMeanwhile", { text: stored || "–" }));
+    if (isConflict(id, name, stored)) setStatus(t("photo.changedMeanwhile", { text: stored || "–" }));
   }, [stored]);
   useLayoutEffect(() => fitHeight(input.current), [value]);
   useMount(() => save); // leaving the view also leaves the field
+  useMount(() => onDraftSaved(id, name, showSaved));
+
+  function showSaved(response) {
+    setStatus(draftOf(id, name) === undefined ? t("photo.saved") : "");
+    saved(response);
+  }
 
   async function save() {
     try {
-      const response = await saveDraft(id, name);
-      if (!response) return;
-      setStatus(t("photo.saved"));
-      saved(response);
+      await saveDraft(id, name);
     } catch (error) {
       const isRefused = error.code === "invalid_request";
       const reason = (isRefused && textAt(`photo.invalid.${name}`)) || error.message;
@@ -112,8 +110,7 @@ function TextField({ photo, name, saved }) {
 
   function onInput() {
     const text = input.current.value;
-    if (isSame(text, stored, name)) dropDraft(id, name);
-    else keepDraft(id, name, text, fieldChange(base.current, text, name));
+    keepDraft(id, name, text, stored);
     setTyped(text);
     setStatus("");
     setInvalid(null);

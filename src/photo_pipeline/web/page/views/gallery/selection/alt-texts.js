@@ -6,7 +6,7 @@ import { t } from "../../../parts/text.js";
 import { button, openDialog, toast } from "../../../parts/ui.js";
 import { apiUrl } from "../../../service/api.js";
 import { readChosen } from "../../../service/chosen.js";
-import { draftOf, keepDraft, saveDraft } from "../../../service/drafts.js";
+import { draftOf, keepDraft, onDraftSaved, saveDraft } from "../../../service/drafts.js";
 import { held, rendition } from "../../../service/photos.js";
 import { described } from "../tile.js";
 
@@ -41,11 +41,18 @@ function AltTextRow({ photo }) {
   const [defaultValue] = useState(draftOf(photo.id, NAME) ?? photo.alt_text ?? "");
   const [status, setStatus] = useState(null);
   const field = useRef(null);
+  const stored = useRef(photo.alt_text ?? "");
   useMount(() => save); // closing the dialog also leaves the field
+  useMount(() => onDraftSaved(photo.id, NAME, showSaved));
+
+  function showSaved(response) {
+    stored.current = response.alt_text ?? "";
+    setStatus(draftOf(photo.id, NAME) === undefined ? t("photo.saved") : null);
+  }
 
   async function save() {
     try {
-      if (await saveDraft(photo.id, NAME)) setStatus(t("photo.saved"));
+      await saveDraft(photo.id, NAME);
     } catch (error) {
       setStatus(t("photo.notSaved", { reason: error.message }));
       if (!field.current) toast(t("gallery.notSavedReason", { name: photo.filename, reason: error.message }));
@@ -53,8 +60,7 @@ function AltTextRow({ photo }) {
   }
 
   function onInput() {
-    const { value } = field.current;
-    keepDraft(photo.id, NAME, value, value.trim() || null);
+    keepDraft(photo.id, NAME, field.current.value, stored.current);
   }
 
   function onKeyDown(event) {
