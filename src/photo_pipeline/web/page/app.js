@@ -10,6 +10,7 @@ import { t } from "./parts/text.js";
 import { setAlarms, useTitle } from "./parts/title.js";
 import { button, count, emptyView, exactClock, icon, linkButton } from "./parts/ui.js";
 import { showDeletions } from "./parts/undo.js";
+import { guardUnsavedWork } from "./parts/unsaved-work.js";
 import { onKeyNeeded } from "./service/api.js";
 import { alarmCount, counts, followCounts, onCounts } from "./service/counts.js";
 import { listOf } from "./service/lists.js";
@@ -141,6 +142,7 @@ async function start() {
   });
   showUploadButton();
   handleKeys();
+  guardUnsavedWork();
   document.getElementById("upload").addEventListener("click", () => choose());
   more.addEventListener("click", () => openMenu(more));
   document.querySelector(".skip").addEventListener("click", (event) => {

@@ -3,7 +3,7 @@
 import { signOut, tokenOwner, userName } from "../service/session.js";
 import { h, render } from "./preact.js";
 import { t } from "./text.js";
-import { button, openDialog } from "./ui.js";
+import { button, openDialog, toast } from "./ui.js";
 
 export function showAccount() {
   const name = tokenOwner() ?? userName();
@@ -19,7 +19,7 @@ function accountButton(name) {
 function openMenu(name, label) {
   function leave() {
     menu.close();
-    signOut();
+    signOut().catch((error) => toast(t("frame.notSignedOut", { reason: error.message })));
   }
   const menu = openDialog(
     { class: "menu", "aria-label": label },

@@ -5,7 +5,7 @@ import { t } from "./text.js";
 import { button, openDialog } from "./ui.js";
 
 /** Ask, and call *act* if the user agrees. The ids of the *title* and the *help* begin with *name*. */
-export function openConfirmation({ name, title, help, label, kind, icon }, act) {
+export function openConfirmation({ name, title, help, label, kind, icon = null, cancel = t("gallery.keep") }, act) {
   const confirm = () => {
     dialog.close();
     act();
@@ -17,7 +17,7 @@ export function openConfirmation({ name, title, help, label, kind, icon }, act) 
     h(
       "p",
       { class: "row" },
-      button(t("gallery.keep"), { onClick: () => dialog.close() }),
+      button(cancel, { onClick: () => dialog.close() }),
       button(label, { kind, onClick: confirm }, icon),
     ),
   );

@@ -6,7 +6,7 @@ import { choose } from "../uploads/choose.js";
 import { h, useLayoutEffect } from "./preact.js";
 import { remember, rememberedString } from "./storage.js";
 import { keyName, parts, t, textAt } from "./text.js";
-import { button, go, isTyping, openDialog } from "./ui.js";
+import { button, go, isForDialog, isTyping, openDialog } from "./ui.js";
 
 /** The locale sections with shortcuts: each has a `name`, and `keys` with descriptions. */
 const AREAS = ["frame", "gallery", "search", "photo", "uploads", "review"];
@@ -67,7 +67,7 @@ export function handleKeys() {
       if (presses) event.preventDefault();
       return;
     }
-    if (event.altKey || typing || document.querySelector("dialog[open]")) return;
+    if (event.altKey || typing || isForDialog(event)) return;
     const control = event.ctrlKey || event.metaKey;
     if (!control && key.length === 1 && key !== " " && !singleKeys()) return;
     const name = control ? `ctrl ${key.toLowerCase()}` : (turned()[key] ?? key);

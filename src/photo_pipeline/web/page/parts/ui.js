@@ -156,18 +156,19 @@ export function go(hash) {
   else location.hash = hash;
 }
 
-/** Open a modal dialog that Escape or a click on the backdrop closes. */
+/** Whether a dialog owns an event of the keyboard. The same key may just have closed that dialog. */
+export const isForDialog = ({ target }) => Boolean(document.querySelector("dialog[open]") ?? target.closest("dialog"));
+
+/** Open a modal dialog. `unsaved-work.js` closes it on Escape, on a click on the backdrop, and on navigation. */
 export function openDialog(props, ...children) {
   const { onClose, ...rest } = props;
   const ref = createRef();
   const remove = mount(h("dialog", { ...rest, ref }, ...children), document.getElementById("layer"));
   const dialog = ref.current;
   dialog.addEventListener("close", () => {
+    if (dialog.open || dialog.hasAttribute("data-sending")) return; // see `submitDialog`
     remove();
     onClose?.();
-  });
-  dialog.addEventListener("click", (event) => {
-    if (event.target === dialog) dialog.close();
   });
   // The second click of a double click was not meant for the dialog, except within `data-repeats`.
   const isStray = ({ detail, target }) => detail > 1 && !target.closest("[data-repeats]");

@@ -5,7 +5,7 @@ import { latestDeletion, onDeletion, undoDeletion } from "../service/deletion.js
 import { h, render } from "./preact.js";
 import { restoreAll, restoreEach } from "./restore.js";
 import { t } from "./text.js";
-import { button, isTyping, toast } from "./ui.js";
+import { button, isForDialog, isTyping, toast } from "./ui.js";
 
 let hiding = 0;
 
@@ -42,7 +42,7 @@ export function showDeletions() {
   addEventListener("keydown", (event) => {
     const { key, ctrlKey, metaKey, shiftKey, repeat, target } = event;
     if (key !== "z" || !(ctrlKey || metaKey) || shiftKey || repeat || event.defaultPrevented) return;
-    if (isTyping(target) || !latestDeletion()) return;
+    if (isTyping(target) || isForDialog(event) || !latestDeletion()) return;
     event.preventDefault();
     undoDeletion();
   });

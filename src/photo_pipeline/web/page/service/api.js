@@ -43,9 +43,9 @@ export const onKeyNeeded = (listener) => keyNeeded.addEventListener("needed", li
 export const reportKeyNeeded = () => keyNeeded.dispatchEvent(new Event("needed"));
 
 /** Return the `response` and its `text`. Throws ApiError if the connection breaks or stalls before the last byte. */
-async function fetchText(url, options) {
+async function fetchText(url, options, waitMs) {
   const controller = new AbortController();
-  const { advance, stop } = watchProgress(() => controller.abort());
+  const { advance, stop } = watchProgress(() => controller.abort(), waitMs);
   const watched = new TransformStream({
     transform(chunk, stream) {
       advance();
@@ -75,17 +75,19 @@ export function parseJson(text) {
 /**
  * Return the JSON of a successful response, else throw ApiError.
  * @param {string} path
- * @param {{method?: string, body?: object, quiet?: boolean, revision?: number, type?: string}} options
+ * @param {{method?: string, body?: object, quiet?: boolean, revision?: number, type?: string, waitMs?: number}} options
  *   With `quiet`, a 401 does not open the sign-in view. `revision` is sent as If-Match, `type` as Content-Type.
+ *   `waitMs` replaces the limit for a stall, if the API itself may take longer.
  */
 export async function fetchJson(
   path,
-  { method = "GET", body, quiet = false, revision, type = "application/json" } = {},
+  { method = "GET", body, quiet = false, revision, type = "application/json", waitMs } = {},
 ) {
   /** @type {Record<string, string>} */
   const headers = body ? { "Content-Type": type } : {};
   if (revision) headers["If-Match"] = `"${revision}"`;
-  const { response, text } = await fetchText(apiUrl(path), { method, headers, body: body && JSON.stringify(body) });
+  const request = { method, headers, body: body && JSON.stringify(body) };
+  const { response, text } = await fetchText(apiUrl(path), request, waitMs);
   const content = parseJson(text) ?? {};
   if (response.ok) return content;
   if (response.status === 401 && !quiet) reportKeyNeeded();

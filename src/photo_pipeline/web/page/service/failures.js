@@ -2,6 +2,8 @@
 
 import { fetchJson, post } from "./api.js";
 
+const MAX_DRY_RUN_MS = 600_000; // the API waits for as long as the stage may take
+
 /** The newest open dead letter of a photo, if there is one. */
 export const letterOf = async (photo) => (await fetchJson(`/dead?limit=1&photo_id=${photo.id}`)).items[0];
 
@@ -31,4 +33,7 @@ export async function replayGroup(fingerprint) {
 }
 
 /** Dry run: a worker runs the stage on one photo of a group, and stores nothing. */
-export const dryRunGroup = async (fingerprint) => (await post("/dead/replay", { fingerprint, dry_run: true })).trial;
+export async function dryRunGroup(fingerprint) {
+  const body = { fingerprint, dry_run: true };
+  return (await fetchJson("/dead/replay", { method: "POST", body, waitMs: MAX_DRY_RUN_MS })).trial;
+}

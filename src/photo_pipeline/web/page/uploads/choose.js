@@ -2,7 +2,7 @@
 
 import { h, render } from "../parts/preact.js";
 import { t } from "../parts/text.js";
-import { button, go, linkButton, openDialog, toast } from "../parts/ui.js";
+import { button, go, isForDialog, linkButton, openDialog, toast } from "../parts/ui.js";
 import { presets } from "../service/presets.js";
 import { may } from "../service/session.js";
 import { newBatch } from "./batches.js";
@@ -159,7 +159,8 @@ export function acceptDrops() {
     else toast(t("uploads.noPhoto"));
   });
   addEventListener("paste", (event) => {
-    if (may("upload") && event.clipboardData?.files.length) accept([...event.clipboardData.files]);
+    const files = [...(event.clipboardData?.files ?? [])];
+    if (may("upload") && files.length && !isForDialog(event)) accept(files);
   });
 }
 

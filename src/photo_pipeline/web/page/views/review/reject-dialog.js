@@ -4,19 +4,20 @@ import { singleKeys } from "../../parts/keys.js";
 import { createRef, h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { isTyping, openDialog } from "../../parts/ui.js";
+import { submitDialog } from "../../parts/unsaved-work.js";
 import { RejectForm } from "./reject-form.js";
 import { readWaiting } from "./waiting.js";
 
 let reasons = null; // as the service has configured them
 
-/** Ask for the reason of a rejection of *photo* (null for several); *settle* gets the request body. */
+/**
+ * Ask for the reason of a rejection of *photo* (null for several).
+ * @param {(body: object) => Promise<Map<object, Error>>} settle Sends the request body; resolves to the errors by photo.
+ */
 export async function openRejectDialog(title, photo, settle) {
   reasons ??= (await readWaiting(null, null, 1).catch(() => null))?.reasons;
   if (document.querySelector("dialog[open]")) return; // a second click came before the response
-  const send = (body) => {
-    dialog.close();
-    settle(body);
-  };
+  const send = (body) => submitDialog(dialog, async () => (await settle(body)).values());
   const shortcuts = createRef();
   function onKeyDown(event) {
     const { key, target, repeat, altKey, ctrlKey, metaKey } = event;

@@ -78,8 +78,10 @@ export function confirmRejection(photo, saved) {
       toast(message || t("review.confirm.unchanged"));
       merge(document);
       saved(document);
+      return new Map();
     } catch (error) {
       toast(t("review.notConfirmed", { name, reason: error.message }));
+      return new Map([[photo, error]]);
     }
   });
 }

@@ -4,6 +4,7 @@ import { h } from "../../../parts/preact.js";
 import { sendEach } from "../../../parts/send-each.js";
 import { t } from "../../../parts/text.js";
 import { button, openDialog, toast } from "../../../parts/ui.js";
+import { submitDialog } from "../../../parts/unsaved-work.js";
 import { ApiError, fetchJson } from "../../../service/api.js";
 import { readChosen } from "../../../service/chosen.js";
 import { addKeywords, fieldValue } from "../../../service/fields.js";
@@ -27,8 +28,7 @@ export async function creditChosen(chosen, n, failed = (_reasons) => {}) {
       .map(({ name, value }) => [name, fieldValue(value, name)])
       .filter(([, value]) => value?.length);
     if (!values.length) return inputs[0].focus();
-    dialog.close();
-    saveAll(photos, Object.fromEntries(values), failed);
+    submitDialog(dialog, () => saveAll(photos, Object.fromEntries(values), failed));
   }
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "credit-title", "aria-describedby": "credit-help" },
@@ -56,6 +56,7 @@ const field = (name) =>
     h("input", { type: "text", name, maxlength: MAX_LENGTH, dir: "auto", placeholder: t(`photo.texts.${name}.help`) }),
   );
 
+/** Resolve to the errors. */
 async function saveAll(photos, values, failed) {
   const { done, errors, skipped } = await sendEach(photos, t("gallery.credit.progress"), ({ id }) => save(id, values));
   const reasons = new Map([...errors].map(([photo, error]) => [photo, error.message]));
@@ -67,6 +68,7 @@ async function saveAll(photos, values, failed) {
   toast(sentences.filter(Boolean).join(" "));
   for (const photo of skipped) reasons.set(photo, t("gallery.credit.stopped"));
   if (reasons.size) failed(reasons);
+  return errors.values();
 }
 
 const patch = async (id, body, revision) =>

@@ -15,5 +15,10 @@ export async function rejectChosen(chosen, n, done) {
   const title = t("review.rejection.title", { n: photos.length, name: photos[0]?.filename });
   const seen = new Map(photos.map(({ id, read }) => [id, read]));
   const only = photos.length === 1 ? photos[0] : null;
-  if (photos.length) await openRejectDialog(title, only, async (body) => done(await reject(photos, body, seen)));
+  async function settle(body) {
+    const errors = await reject(photos, body, seen);
+    done(errors);
+    return errors;
+  }
+  if (photos.length) await openRejectDialog(title, only, settle);
 }

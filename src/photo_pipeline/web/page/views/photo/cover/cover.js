@@ -140,7 +140,7 @@ function Cover({ photo, url, lines, ifUnchanged, saved, close }) {
   const mayUncover = photo.cover && mayEdit() && !tokenOwner();
   return h(
     "form",
-    { ref: form, tabindex: -1, onSubmit: save, onKeyDown },
+    { ref: form, tabindex: -1, onSubmit: save, onKeyDown, "data-unsaved": regions.length > 0 || null },
     h("h2", { id: "cover-title" }, t("cover.title", { name })),
     h("div", { class: "viewer" }, frame()),
     h(
