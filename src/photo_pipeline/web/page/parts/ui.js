@@ -110,15 +110,15 @@ export function toast(text, action) {
   hiding = setTimeout(hide, action?.ms ?? 8000);
 }
 
-/** Copy a text to the clipboard; *what* names it in the message, such as "3 links". */
-export async function copy(text, what) {
+/** Copy a text to the clipboard; *what* names it in the message, such as "3 links", and *notes* follow. */
+export async function copy(text, what, notes = []) {
   try {
     await navigator.clipboard.writeText(text);
   } catch {
     // The Clipboard API needs HTTPS or localhost; execCommand works everywhere else.
-    if (!copySelected(text)) return askToCopy(text);
+    if (!copySelected(text)) return askToCopy(text, notes);
   }
-  toast(t("common.copied", { what }));
+  toast([t("common.copied", { what }), ...notes].join(" "));
 }
 
 function copySelected(text) {
@@ -137,12 +137,13 @@ function copySelected(text) {
   return done;
 }
 
-function askToCopy(text) {
+function askToCopy(text, notes) {
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "copy-title" },
     h("h2", { id: "copy-title" }, t("common.copyYourself")),
     h("p", {}, t("common.copyYourselfHelp")),
     h("textarea", { readOnly: true, rows: 6, "aria-labelledby": "copy-title", value: text }),
+    notes.map((note) => h("p", {}, note)),
   );
   dialog.querySelector("textarea").select();
 }

@@ -6,7 +6,7 @@ import { beginJob } from "../service/jobs.js";
 import { inProgress, merge } from "../service/photos.js";
 import { changeSeenPicture } from "../service/seen-picture.js";
 import { isFixed, may, mayEdit, tokenOwner } from "../service/session.js";
-import { whyNotPublic } from "../service/visibility.js";
+import { mayBeCached, whyNotPublic } from "../service/visibility.js";
 import { confirmUndo } from "./confirmation.js";
 import { keptText } from "./job-notes.js";
 import { h } from "./preact.js";
@@ -97,6 +97,7 @@ async function sendRequests(chosen, isPrivate, seen) {
     t("visibility.stillHidden", { n: length, reason: t(`visibility.reasons.${reason}`) }),
   );
   if (n) results.unshift(isPrivate ? t("visibility.hidden", { n }) : t("visibility.published", { n }));
+  if (isPrivate && done.some(mayBeCached)) results.push(t("visibility.cached"));
   const [error] = errors.values();
   showResult(results, errors.size, error?.message, skipped.length);
   return skipped.length ? null : errors;

@@ -21,6 +21,12 @@ export function whyNotPublic(photo) {
   return photo.renditions.every((one) => one.reserved) ? "reserved" : "signed";
 }
 
+/**
+ * Whether browsers may keep the pictures of a photo without asking again. Only a gate makes them ask each time.
+ * @param {Pick<Api.StatusDocument, "moderation">} photo
+ */
+export const mayBeCached = ({ moderation }) => !moderation || moderation.gate === "off";
+
 const presetNamed = (name) => presets().find((preset) => preset.name === name);
 
 /**

@@ -8,7 +8,7 @@ import { apiUrl } from "../service/api.js";
 import { aspectRatios } from "../service/presets.js";
 import { isSigned } from "../service/visibility.js";
 import { imageTag, onDemandSizes, renditionSizes } from "./forms.js";
-import { linkWarnings, pictureOf, usualPicture } from "./pictures.js";
+import { linkNotes, linkWarnings, pictureOf, usualPicture } from "./pictures.js";
 
 const STORED = "embed"; // the latest choice
 const USUAL_WIDTH = 960; // pixels
@@ -58,7 +58,7 @@ function EmbedForm({ photo, close }) {
   function onSubmit(event) {
     event.preventDefault();
     close();
-    copy(code, t("sharing.embed.code"));
+    copy(code, t("sharing.embed.code"), linkNotes([[photo, picture]]));
   }
 
   const ratioOptions = ratios.map((one) =>

@@ -7,7 +7,7 @@ import { t } from "../parts/text.js";
 import { copy, keyHint, openDialog, toast } from "../parts/ui.js";
 import { readChosen } from "../service/chosen.js";
 import { FORMS } from "./forms.js";
-import { linkWarnings, pictureOf, pictureOptions, usualPicture } from "./pictures.js";
+import { linkNotes, linkWarnings, pictureOf, pictureOptions, usualPicture } from "./pictures.js";
 
 const MAX_LINKS = 10_000;
 const SHOWN = 3; // lines
@@ -51,7 +51,7 @@ function LinksForm({ chosen, close }) {
     event.preventDefault();
     if (!pairs.length) return;
     close();
-    copy(write(pairs), t("sharing.links", { n: pairs.length }));
+    copy(write(pairs), t("sharing.links", { n: pairs.length }), linkNotes(pairs));
   }
 
   const choosePicture = ({ currentTarget }) => choose({ picture: currentTarget.value });

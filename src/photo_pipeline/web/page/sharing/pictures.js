@@ -68,9 +68,31 @@ export function pictureOf(photo, name) {
     .sort((a, b) => apart(a) - apart(b))[0];
 }
 
+/** What the links to *pairs* of a photo and its picture show, who can open them, and until when. */
+export function linkNotes(pairs) {
+  const isOpen = ([photo, { url, reserved }]) => photo.public !== false && !reserved && !isSigned(url);
+  const working = pairs.filter((pair) => isOpen(pair) || isSigned(pair[1].url));
+  const watermarked = working.filter(([photo, picture]) => hasWatermark(photo, picture)).length;
+  const clean = working.length - watermarked;
+  const open = pairs.filter(isOpen).length;
+  return [
+    watermarked > 0 && t("sharing.watermarkedLinks", { n: watermarked }),
+    clean > 0 && t("sharing.cleanLinks", { n: clean }),
+    open > 0 && t("sharing.publicLinks", { n: open }),
+    ...linkWarnings(pairs),
+  ].filter(Boolean);
+}
+
+/** An on-demand size has no name. It is made from the renditions that are not reserved. */
+function hasWatermark({ renditions }, picture) {
+  const sources = picture.name ? [picture] : renditions.filter(({ reserved }) => !reserved);
+  return sources.some(({ name }) => name.includes("-watermarked"));
+}
+
 /** Warnings about the links to *pairs* of a photo and its picture: that they are not public, and when they expire. */
 export function linkWarnings(pairs) {
-  const reserved = pairs.filter(([, picture]) => picture.reserved).length;
+  const reserved = pairs.filter(([, picture]) => picture.reserved && isSigned(picture.url)).length;
+  const unsigned = pairs.filter(([photo, { reserved, url }]) => photo.public !== false && reserved && !isSigned(url));
   const hidden = pairs.filter(([photo]) => photo.public === false);
   const secret = hidden.filter(([, { url }]) => isSigned(url)).length;
   const dead = hidden.length - secret;
@@ -80,6 +102,7 @@ export function linkWarnings(pairs) {
     dead > 0 && t("sharing.deadLinks", { n: dead }),
     secret > 0 && t("sharing.secretLinks", { n: secret }),
     reserved > 0 && t("sharing.reservedLinks", { n: reserved }),
-    times.length > 0 && t("sharing.expires", { time: `${day(at, now()).name}, ${clock(at)}` }),
+    unsigned.length > 0 && t("sharing.unsignedLinks", { n: unsigned.length }),
+    times.length > 0 && t("sharing.expires", { n: times.length, time: `${day(at, now()).name}, ${clock(at)}` }),
   ].filter(Boolean);
 }

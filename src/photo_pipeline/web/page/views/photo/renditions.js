@@ -1,11 +1,11 @@
-// The list of a photo's renditions, to show one or copy its URL.
+// The list of a photo's renditions, to show one or copy its URL. Those that visitors get come first.
 
 import { Fold } from "../../parts/fold.js";
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, copy, count, size } from "../../parts/ui.js";
 import { publicUrl } from "../../service/api.js";
-import { linkWarnings, pictureLabel } from "../../sharing/pictures.js";
+import { linkNotes, linkWarnings, pictureLabel } from "../../sharing/pictures.js";
 
 /** @param {Api.StatusDocument} photo */
 export function renditions(photo, shown, choose) {
@@ -13,6 +13,14 @@ export function renditions(photo, shown, choose) {
   const srcset = Object.values(photo.srcset)
     .join(", ")
     .replace(/\S*\/photos\/\S+/g, (url) => publicUrl(url));
+  const sorted = photo.renditions.toSorted((a, b) => Number(a.reserved ?? false) - Number(b.reserved ?? false));
+  const pairs = sorted.map((one) => [photo, one]);
+  const srcsetPairs = sorted.filter(({ url }) => srcset.includes(`${publicUrl(url)} `)).map((one) => [photo, one]);
+  const copyUrl = (one) => {
+    const what = t("photo.address", { size: `${count(one.width)} × ${count(one.height)}` });
+    copy(publicUrl(one.url), what, linkNotes([[photo, one]]));
+  };
+  const copySrcset = () => copy(srcset, "srcset", linkNotes(srcsetPairs));
   const row = (one) =>
     h(
       "li",
@@ -35,7 +43,7 @@ export function renditions(photo, shown, choose) {
           kind: "quiet square",
           "aria-label": t("photo.copyAddressOf", { name: one.name }),
           title: t("photo.copyAddress"),
-          onClick: () => copy(publicUrl(one.url), t("photo.address")),
+          onClick: () => copyUrl(one),
         },
         "copy",
       ),
@@ -44,8 +52,8 @@ export function renditions(photo, shown, choose) {
     Fold,
     { name: "renditions", class: "collapsible renditions" },
     h("summary", {}, h("h2", {}, t("photo.renditions"))),
-    h("ul", {}, photo.renditions.map(row)),
-    photo.public === false && linkWarnings([[photo, shown]]).map((text) => h("p", { class: "soft" }, text)),
-    srcset && button(t("photo.copySrcset"), { kind: "plain", onClick: () => copy(srcset, "srcset") }),
+    h("ul", {}, sorted.map(row)),
+    linkWarnings(pairs).map((text) => h("p", { class: "soft" }, text)),
+    srcset && button(t("photo.copySrcset"), { kind: "plain", onClick: copySrcset }),
   );
 }

@@ -4,7 +4,7 @@ import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, icon } from "../../parts/ui.js";
 import { maySetPrivate, setPrivate } from "../../parts/visibility.js";
-import { isPublicOnceReady, whyNotPublic } from "../../service/visibility.js";
+import { isPublicOnceReady, mayBeCached, whyNotPublic } from "../../service/visibility.js";
 
 /** The `symbol`, the `title` and the `explanation` of a photo's visibility. */
 function describe(photo) {
@@ -14,10 +14,12 @@ function describe(photo) {
     const explanation = t(reason === "held" ? "visibility.onceReleased" : "visibility.onceReady");
     return { symbol: "wait", title: t("visibility.badges.waiting"), explanation };
   }
+  const because = t("visibility.because", { reason: t(`visibility.reasons.${reason}`) });
+  const isCached = ["private", "held"].includes(reason) && mayBeCached(photo);
   return {
     symbol: "lock",
     title: t(reason === "private" ? "visibility.private" : "visibility.notPublic"),
-    explanation: t("visibility.because", { reason: t(`visibility.reasons.${reason}`) }),
+    explanation: isCached ? `${because} ${t("visibility.cached")}` : because,
   };
 }
 

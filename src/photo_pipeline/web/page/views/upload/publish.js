@@ -6,7 +6,7 @@ import { t } from "../../parts/text.js";
 import { button, copy, toast } from "../../parts/ui.js";
 import { downloadPhotos } from "../../service/downloads.js";
 import { FORMS } from "../../sharing/forms.js";
-import { linkWarnings, pictureOf, pictureOptions, usualPicture } from "../../sharing/pictures.js";
+import { linkNotes, linkWarnings, pictureOf, pictureOptions, usualPicture } from "../../sharing/pictures.js";
 import { byName, title } from "../../uploads/messages.js";
 
 let picked = {}; // the name of a rendition, and the id of the upload for which it was chosen
@@ -30,6 +30,10 @@ export function Publish({ batch, ready }) {
   const choose = ({ target }) => {
     picked = { name: target.value, batch: batch.id };
     redraw();
+  };
+  const copyLinks = () => {
+    const { pairs: chosen } = pairsOf(batch);
+    copy(FORMS.addresses(chosen), t("sharing.links", { n: chosen.length }), linkNotes(chosen));
   };
   const share = async () => {
     try {
@@ -61,7 +65,7 @@ export function Publish({ batch, ready }) {
       { class: "row" },
       button(t("sharing.copy", { n }), {
         kind: "main big",
-        onClick: () => copy(links(), t("sharing.links", { n: pairsOf(batch).pairs.length })),
+        onClick: copyLinks,
       }),
       navigator.share && button(t("uploads.share"), { kind: "big", onClick: share }),
       button(t("sharing.save"), { kind: "big", onClick: save }),

@@ -8,6 +8,7 @@ import { button, icon, openDialog } from "../../../parts/ui.js";
 import { Zoom } from "../../../parts/zoom.js";
 import { fetchJson } from "../../../service/api.js";
 import { mayEdit, tokenOwner } from "../../../service/session.js";
+import { mayBeCached } from "../../../service/visibility.js";
 import { hasProportionsOf } from "../sharper.js";
 import { CoverFrame } from "./frame.js";
 import { around, MAX_REGIONS, middleOf } from "./regions.js";
@@ -160,6 +161,7 @@ function Cover({ photo, url, lines, ifUnchanged, saved, close }) {
       h("p", {}, t("cover.help"), ownLines.length > 0 && ` ${t("cover.linesHelp")}`),
       h("p", { id: "cover-keys", class: "soft" }, t("cover.keysHelp")),
       h("p", { class: "soft" }, t(photo.moderation ? "cover.effectModerated" : "cover.effect")),
+      mayBeCached(photo) && h("p", { class: "soft" }, t("visibility.cached")),
       h("p", { role: "status" }, isFull ? t("cover.full", { n: MAX_REGIONS }) : countText(regions)),
     ),
     h(

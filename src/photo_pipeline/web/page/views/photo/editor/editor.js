@@ -5,6 +5,7 @@ import { t } from "../../../parts/text.js";
 import { button, count, openDialog, toast } from "../../../parts/ui.js";
 import { fetchJson } from "../../../service/api.js";
 import { changeSeenPicture } from "../../../service/seen-picture.js";
+import { mayBeCached } from "../../../service/visibility.js";
 import { CropFrame } from "./frame.js";
 import {
   draftOf,
@@ -121,7 +122,7 @@ function Editor({ photo, saved, close }) {
   );
   return h(
     "form",
-    { onSubmit: save },
+    { onSubmit: save, "data-unsaved": !isSame(requestOf(draft), requestOf(draftOf(photo))) || null },
     h("h2", { id: "editor-title" }, t("editor.title", { name: photo.filename })),
     h(CropFrame, { photo, size, draft, ratio: ratioOf(shape), change: setDraft }),
     h(
@@ -144,6 +145,7 @@ function Editor({ photo, saved, close }) {
       ),
       h("p", { class: "soft", role: "status" }, summary(draft, size)),
       h("p", { class: "soft" }, t(photo.moderation ? "editor.helpModerated" : "editor.help")),
+      mayBeCached(photo) && h("p", { class: "soft" }, t("visibility.cached")),
     ),
     h(
       "footer",
