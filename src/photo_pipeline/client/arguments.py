@@ -48,6 +48,9 @@ class Terms(TrashTerms, total=False):
     match: Literal["any", "all"]
     faces: int | Sequence[int]
     creator: Values
+    keyword: Values
+    filename: Values
+    rating: int | Sequence[int]
     folder: Values
     outdated: bool
     status: Values
@@ -61,7 +64,7 @@ class Terms(TrashTerms, total=False):
     hidden_by_job: str
     taken_from: date | str
     taken_to: date | str
-    order: Literal["newest", "oldest", "taken"]
+    order: Literal["newest", "oldest", "taken", "taken_asc", "filename"]
 
 
 class FixedFields(TypedDict, total=False):

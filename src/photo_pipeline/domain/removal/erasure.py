@@ -22,7 +22,8 @@ KEPT_FROM_OWNERS: Final = REVIEW_EVENTS | {EventType.PHOTO_DELETED, EventType.PH
 """The timeline entries that an owner cannot erase. They have nothing that the owner supplied."""
 
 _TEXT_TERM: Final = re.compile(
-    r"(?P<first_word>owner|q|folder|batch|creator|sha256|metadata)\b", re.IGNORECASE
+    r"(?P<first_word>owner|q|folder|file[\W_]*name|keyword|batch|creator|sha256|metadata)\b",
+    re.IGNORECASE,
 )
 """The search terms whose values may be personal data of a photo or its owner."""
 

@@ -8,24 +8,24 @@ CPU time per upload.
 """
 
 import unicodedata
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from hashlib import sha256
 from typing import Any, Final
 
 from photo_pipeline.domain.search.folding import fold
 from photo_pipeline.domain.search.words import index_words
-from photo_pipeline.domain.texts.fields import SEARCHED_DETAILS, SEPARATOR
+from photo_pipeline.domain.texts.fields import RATING, SEARCHED_DETAILS, SEPARATOR
 from photo_pipeline.text.direction import LTR_MARK, MARKED_NUMBER
 
 SOURCES: Final = (
     *("filename", "folder", "preset", "headline", "caption", "keywords"),
     *("alt_text", "metadata", "found", "batch"),
-    *("title", "creator", "details"),
+    *("title", "creator", "details", RATING),
 )
 """Fields of a status document. Stored documents rely on their order: only append."""
 
 PRESET: Final = "preset"
-WORD_SOURCES: Final = frozenset(SOURCES) - {PRESET, "batch"}
+WORD_SOURCES: Final = frozenset(SOURCES) - {PRESET, "batch", RATING}
 UNCHANGED_SOURCES: Final = frozenset({PRESET, "batch"})
 """The keys of these sources are the same in all releases."""
 _SOURCE_BY_PREFIX: Final = {
@@ -34,9 +34,12 @@ _SOURCE_BY_PREFIX: Final = {
     "#": PRESET,
     "=": "metadata",
     "%": "creator",
+    "&": "filename",
+    "+": "keywords",
+    "*": RATING,
 }
 
-KEYS_VERSION: Final = "!97"
+KEYS_VERSION: Final = "!96"
 """The first key of each source that has keys. Decrement it whenever the keys of a photo change.
 
 It sorts before all other keys, so a list that begins with a greater key is outdated."""
@@ -45,6 +48,7 @@ MAX_KEYS: Final = 200
 """Limits the words of a source. Exact values are unlimited, so that jobs miss no photos."""
 MAX_KEYWORD_KEYS: Final = 2000
 """Every keyword must be found, and a photo may have hundreds."""
+_WITH_KEYWORDS: Final = ("keywords", "details")  # the details have the keyword paths
 MAX_KEY_LENGTH: Final = 64  # characters
 
 
@@ -58,46 +62,52 @@ def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str
     A source without keys gets the key "". With an empty list, MongoDB would index the document like
     a document whose keys were never computed.
     """
-    exact_keys: Iterable[str] = ()
-    picture_keys: Iterable[str] = ()
-    text = ""
-    limit = MAX_KEYS
-    match source, value:
-        case _, None:
-            pass
-        case "folder", _:
-            exact_keys = _folder_keys(value)
-            text = value
-        case "batch", _:
-            exact_keys = (batch_key(value),)
-        case "preset", _:
-            exact_keys = (
-                preset_key(value["name"]),
-                preset_key(value["name"], value.get("version", "")),
-            )
-        case "metadata", _:
-            named_values = list(_values(value))
-            exact_keys = (metadata_key(name, each) for name, each in named_values)
-            text = " ".join(each for _, each in named_values)
-        case "found", _:  # the results of detection
-            text = " ".join(value.get("tags", ()))
-            picture_keys = map(picture_key, index_words(value.get("text", ""), None))
-        case "keywords", _:
-            text = " ".join(value)
-            limit = MAX_KEYWORD_KEYS
-        case "creator", _:  # may be a list of names; each name also gets a key
+    if value is None:
+        return [""]
+    limit = MAX_KEYWORD_KEYS if source in _WITH_KEYWORDS else MAX_KEYS
+    keys = list(dict.fromkeys(_exact_keys(source, value)))
+    keys += index_words(_searched_text(source, value), None if unlimited else limit)
+    if source == "found":
+        keys += map(picture_key, index_words(value.get("text", ""), None))
+    return [KEYS_VERSION, *keys] if keys else [""]
+
+
+def _exact_keys(source: str, value: Any) -> Iterator[str]:
+    match source:
+        case "filename" if value:  # an erased photo has no name
+            yield filename_key(value)
+        case "folder":
+            yield from _folder_keys(value)
+        case "batch":
+            yield batch_key(value)
+        case "preset":
+            yield preset_key(value["name"])
+            yield preset_key(value["name"], value.get("version", ""))
+        case "metadata":
+            yield from (metadata_key(name, each) for name, each in _values(value))
+        case "keywords":
+            yield from map(keyword_key, value)
+        case "creator":  # may be a list of names; each name also gets a key
             names = [value, *value.split(SEPARATOR)]
             # A query may lack the invisible mark before a phone number.
             names += [name.replace(LTR_MARK, "") for name in names if MARKED_NUMBER.search(name)]
-            exact_keys = map(creator_key, names)
-            text = value
-        case "details", _:
-            text = " ".join(value.get(name, "") for name in SEARCHED_DETAILS)
+            yield from map(creator_key, names)
+        case "rating":
+            yield rating_key(value)
+
+
+def _searched_text(source: str, value: Any) -> str:
+    match source:
+        case "metadata":
+            return " ".join(each for _, each in _values(value))
+        case "found":  # the results of detection
+            return " ".join(value.get("tags", ()))
+        case "keywords":
+            return " ".join(value)
+        case "details":
+            return " ".join(value.get(name, "") for name in SEARCHED_DETAILS)
         case _:
-            text = value
-    words = index_words(text, None if unlimited else limit)
-    keys = [*dict.fromkeys(exact_keys), *words, *picture_keys]
-    return [KEYS_VERSION, *keys] if keys else [""]
+            return str(value) if source in WORD_SOURCES else ""
 
 
 def source_of(key: str) -> str:
@@ -129,10 +139,24 @@ def batch_key(batch: str) -> str:
 
 
 def creator_key(name: str) -> str:
-    """Return a creator's key. Accents count, unlike case, so that jobs do not confuse names."""
-    lower_case = " ".join(name.split()).casefold()
-    normalized = unicodedata.normalize("NFC", lower_case)
-    return _short(f"%{normalized}")
+    return _caseless_key("%", " ".join(name.split()))
+
+
+def filename_key(filename: str) -> str:
+    return _caseless_key("&", filename)
+
+
+def keyword_key(keyword: str) -> str:
+    return _caseless_key("+", " ".join(keyword.split()))
+
+
+def _caseless_key(prefix: str, text: str) -> str:
+    """Return an exact key. Accents count, unlike case, so that jobs do not confuse names."""
+    return _short(prefix + unicodedata.normalize("NFC", text.casefold()))
+
+
+def rating_key(rating: int) -> str:
+    return f"*{rating}"
 
 
 def preset_key(name: str, version: str = "") -> str:

@@ -33,6 +33,7 @@ callers without the ``read`` scope may see."""
 TITLE: Final = "title"
 CREATOR: Final = "creator"
 TAKEN_AT: Final = "taken_at"
+RATING: Final = "rating"
 DIGITIZED_AT: Final = "digitized_at"
 """When the picture was scanned or its file created; used if no layer has TAKEN_AT."""
 SUBSECOND: Final = "subsecond"  # the decimals of the file's TAKEN_AT; they only order bursts

@@ -40,6 +40,12 @@ def visitor_texts(photo: Photo) -> dict[str, Any]:
     return {name: text for name, text in texts.items() if name not in hidden}
 
 
+def shows_filename(photo: Photo) -> bool:
+    """Return whether guests may read the file name, which may name whom a cover or blur hides."""
+    is_covered = bool(photo.edit and photo.edit.cover)
+    return not is_covered and not renditions_to_blur(photo.preset.stages)
+
+
 def _shows_text_of_file(name: str, stages: StoredStages) -> bool:
     if name in DESCRIPTIONS and renditions_to_blur(stages):
         return False

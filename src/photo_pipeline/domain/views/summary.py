@@ -85,10 +85,11 @@ class PhotoSummary(TolerantModel, frozen=True, extra="ignore"):
 
 
 class Listed(NamedTuple):
-    """An item of a list, and the sort key of its photo."""
+    """An item of a list, and the sort keys of its photo."""
 
     sort_key: str
     item: PhotoSummary | VisitorPhoto
+    name_key: str = ""  # only in the views for visitors and guests, and if guests see the name
 
 
 def without_reserved(item: PhotoSummary | VisitorPhoto) -> PhotoSummary | VisitorPhoto:

@@ -24,7 +24,9 @@ from photo_pipeline.storage.mongo.photo_changes import search_fields
 from photo_pipeline.storage.mongo.queries.paging import read_pages
 from photo_pipeline.storage.mongo.queries.photo_indexes import (
     BY_KEY,
+    NAME_KEY,
     OLD_KEYS,
+    OLD_KEYS_PREFIX,
     WITH_OLD_KEYS,
     WITHOUT_KEYS,
 )
@@ -36,10 +38,11 @@ BATCH_SIZE: Final = 200
 
 _FACTS: Final = ("tags", "labels", "groups", "objects", "faces.box")  # they make ``found.tags``
 TAG_FACTS: Final = tuple(f"stages.{DETECT}.facts.{fact}" for fact in _FACTS)
-_FIELDS: Final = (*SOURCES, "listed_as", "found_by", "revision", *TAG_FACTS)
+_FIELDS: Final = (*SOURCES, "listed_as", "found_by", NAME_KEY, "revision", *TAG_FACTS)
 _LABEL_SCAN: Final = {"_id": "allowed labels"}
 """This document has the allowed ``labels`` of the latest scan, and the id ``after`` which the scan
 resumes. That id is null when the scan has ended."""
+_INDEX_NOT_FOUND: Final = 27  # MongoDB's error code
 _UNREADABLE: Final = (ValueError, LookupError, TypeError, AttributeError, InvalidId)
 
 
@@ -50,6 +53,18 @@ class MongoSearchKeys:
         self._collection = database["photos"]
         self._installation = database["installation"]
         self._long_values = LongValues(database)
+
+    async def drop_former_indexes(self) -> None:
+        """Drop the indexes of outdated photos that former versions of the keys have left."""
+        with mongo_errors():
+            for name in await self._collection.index_information():
+                if not name.startswith(OLD_KEYS_PREFIX) or name == OLD_KEYS:
+                    continue
+                try:
+                    await self._collection.drop_index(name)
+                except OperationFailure as error:
+                    if error.code != _INDEX_NOT_FOUND:  # another process may have dropped it
+                        raise
 
     async def is_complete(self, *, any_version: bool = False) -> bool:
         """Return whether all photos are known to have current keys, or keys of *any_version*."""
@@ -121,7 +136,9 @@ class MongoSearchKeys:
         updates = []
         for document in documents:
             new_fields = _current_search_fields(document)
-            has_other_keys = document.get("found_by") != new_fields["found_by"]
+            has_other_keys = any(
+                document.get(name) != new_fields.get(name) for name in ("found_by", NAME_KEY)
+            )
             if has_other_keys or _has_other_tags(document, new_fields):
                 # If the photo changes meanwhile, the next call corrects its keys.
                 # Compare the file name too, because an erasure changes it but keeps the revision.

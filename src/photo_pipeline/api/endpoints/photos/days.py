@@ -32,7 +32,7 @@ from photo_pipeline.api.services.search.photo_query import (
 )
 from photo_pipeline.api.services.search.visitor_search import ViewedTerms, read_search
 from photo_pipeline.domain.photo import created_at, first_id
-from photo_pipeline.domain.search.taken_order import TakenKey
+from photo_pipeline.domain.search.taken_order import AFTER_PERIOD, TakenKey
 from photo_pipeline.domain.texts.capture_time import local_time
 from photo_pipeline.http.validation import OneOf, Several
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
@@ -233,10 +233,12 @@ async def _count_taken_day(photos: ScopedPhotos, selection: Selection, day: date
     iso_day = day.isoformat()
     first = selection.taken_from or ""
     last = selection.taken_to or ""
-    # *first* and *last* are date prefixes, such as "2024" or "2024-06"; "" means no limit.
-    is_in_period = first <= iso_day and (iso_day <= last or iso_day.startswith(last))
-    if is_in_period:
-        one_day = replace(selection, taken_from=iso_day, taken_to=iso_day)
+    # *first* and *last* are prefixes of times, such as "2024" or "2024-06-20T10:42"; "" means no
+    # limit. Count only the part of the day that is within them.
+    first = max(first, iso_day)
+    last = min(last, iso_day, key=lambda period: period + AFTER_PERIOD)
+    if first < last + AFTER_PERIOD:
+        one_day = replace(selection, taken_from=first, taken_to=last)
         photo_count = await photos.counts.selected(one_day)
     else:
         photo_count = 0

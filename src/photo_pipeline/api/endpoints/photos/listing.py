@@ -4,7 +4,7 @@ import time
 from dataclasses import replace
 from enum import Enum, auto
 from functools import partial
-from operator import attrgetter, not_
+from operator import not_
 from typing import Annotated, Final, Literal
 
 from aiohttp import web
@@ -27,6 +27,7 @@ from photo_pipeline.api.services.search.photo_query import (
 )
 from photo_pipeline.api.services.search.visitor_search import ViewedTerms, read_search
 from photo_pipeline.domain.search.messages import SearchRequest
+from photo_pipeline.domain.search.name_order import NamePosition
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.domain.views.summary import Listed, PhotoSummary, without_reserved
 from photo_pipeline.domain.views.visitor import VisitorPhoto
@@ -37,6 +38,8 @@ from photo_pipeline.urls.public_url import PublicUrl
 
 NEWEST: Final = "newest"
 OLDEST: Final = "oldest"
+TAKEN_ASC: Final = "taken_asc"
+FILENAME: Final = "filename"
 
 MAX_HORIZONS: Final = 5
 """A search that has found nothing yet continues past its deadline, up to this many steps in all."""
@@ -55,10 +58,13 @@ class ListQuery(ViewedTerms, OrderedPageQuery):
         "needs the `search` role.",
         examples=["a dog on a beach"],
     )
-    order: Annotated[str, OneOf((NEWEST, OLDEST, TAKEN))] = Field(
+    order: Annotated[str, OneOf((NEWEST, OLDEST, TAKEN, TAKEN_ASC, FILENAME))] = Field(
         NEWEST,
         description="The sort order: `newest` and `oldest` use the upload time. `taken` sorts by "
-        "the local time taken, latest first, and puts photos without a date last.",
+        "the local time taken, latest first, and `taken_asc` earliest first; both put photos "
+        "without a date last. A share's default is `taken_asc`. "
+        "`filename` is only for the guests of a share: it ignores case, puts "
+        "`Smith-2` before `Smith-10`, and puts photos without a `filename` last.",
     )
     count: bool = Field(default=False, description="`true`: add the `total` of all pages.")
 
@@ -102,15 +108,7 @@ async def list_photos(request: web.Request) -> web.Response:
     if query.about is not None:
         return await _list_best_matches(request, query, selection)
     photos = services.stores.photos
-    by_taken = query.order == TAKEN
-    before, after_taken = query.position(by_taken=by_taken)
-    selection = replace(
-        selection,
-        before=before,
-        oldest_first=query.order == OLDEST,
-        by_taken=by_taken,
-        after_taken=after_taken,
-    )
+    selection = _ordered(selection, query)
     page = await _search(photos, selection, query, public_url_for(request))
     if query.public:
         page.items = [without_reserved(item) for item in page.items]
@@ -119,6 +117,26 @@ async def list_photos(request: web.Request) -> web.Response:
     if query.count:
         page.total = await _total(services, query, selection, page)
     return page_response(request, "/photos", page, page.next_cursor)
+
+
+def _ordered(selection: Selection, query: ListQuery) -> Selection:
+    """Return *selection* with the order and the cursor of *query*."""
+    order = query.order
+    if selection.share and "order" not in query.model_fields_set:
+        order = TAKEN_ASC
+    if order == FILENAME:
+        if not query.for_guests:  # only the index of a folder has this order
+            raise InvalidQueryError(f"order: {FILENAME} is only for the guests of a share")
+        return replace(selection, by_name=True, after_name=query.name_position())
+    by_taken = order in (TAKEN, TAKEN_ASC)
+    before, after_taken = query.position(by_taken=by_taken)
+    return replace(
+        selection,
+        before=before,
+        oldest_first=order in (OLDEST, TAKEN_ASC),
+        by_taken=by_taken,
+        after_taken=after_taken,
+    )
 
 
 async def _total(
@@ -144,7 +162,6 @@ async def _search(
     deadline = query.deadline()
     limit = query.limit
     steps = 0
-    cursor_of = _taken_cursor if selection.by_taken else attrgetter("sort_key")
     rows: list[Listed] = []
     while True:
         horizon = await photos.horizon(selection)
@@ -152,7 +169,7 @@ async def _search(
         rows += await photos.summaries(replace(selection, until=horizon), rows_needed, url)
         items = [row.item for row in rows[:limit]]
         if len(rows) > limit:
-            return PhotoPage(items=items, next_cursor=cursor_of(rows[limit - 1]))
+            return PhotoPage(items=items, next_cursor=_cursor_after(rows[limit - 1], selection))
         if horizon is None:  # there is no horizon, so this step has searched all remaining photos
             return PhotoPage(items=items, next_cursor=None)
         # The next step, or the next page, begins at the horizon.
@@ -185,8 +202,12 @@ async def _list_best_matches(
     return page_response(request, "/photos", page, page.next_cursor)
 
 
-def _taken_cursor(listed: Listed) -> str:
-    return TakenKey(listed.item.taken_at or "", listed.item.id).cursor
+def _cursor_after(listed: Listed, selection: Selection) -> str:
+    if selection.by_taken:
+        return TakenKey(listed.item.taken_at or "", listed.item.id).cursor
+    if selection.by_name:
+        return NamePosition(listed.name_key, listed.item.id).cursor
+    return listed.sort_key
 
 
 API_DOCS[list_photos] = EndpointDoc(

@@ -1,4 +1,4 @@
-"""Paginate lists that are sorted by upload time or by date taken."""
+"""Paginate lists that are sorted by upload time, by date taken or by file name."""
 
 import re
 import time
@@ -7,7 +7,8 @@ from typing import Annotated, Final
 from pydantic import BeforeValidator, Field
 
 from photo_pipeline.api.http.paging import CURSOR, EXPECTED_CURSOR, PageQuery
-from photo_pipeline.domain.search import taken_order
+from photo_pipeline.domain.search import name_order, taken_order
+from photo_pipeline.domain.search.name_order import NamePosition
 from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.errors import InvalidQueryError
 from photo_pipeline.storage.estimates import EXACT_UP_TO
@@ -24,9 +25,11 @@ INCOMPLETE: Final = (
     "earlier with `partial=true`."
 )
 
+_WRONG_CURSOR: Final = f"cursor: must be {EXPECTED_CURSOR} in this order"
+
 
 class OrderedPageQuery(PageQuery):
-    """The query parameters of a list of photos or days in either order."""
+    """The query parameters of a list of photos or days in any order."""
 
     cursor: Annotated[str | None, BeforeValidator(clean)] = Field(None, description=CURSOR)
     partial: bool = Field(
@@ -49,7 +52,15 @@ class OrderedPageQuery(PageQuery):
             return None, None
         is_taken_cursor = "_" in self.cursor  # <taken_at>_<id>
         if by_taken != is_taken_cursor or not re.fullmatch(taken_order.CURSOR, self.cursor):
-            raise InvalidQueryError(f"cursor: must be {EXPECTED_CURSOR} in this order")
+            raise InvalidQueryError(_WRONG_CURSOR)
         if by_taken:
             return None, TakenKey.parse(self.cursor)
         return self.cursor, None
+
+    def name_position(self) -> NamePosition | None:
+        """Parse the cursor of the order by file name, or raise InvalidQueryError."""
+        if self.cursor is None:
+            return None
+        if not re.fullmatch(name_order.CURSOR, self.cursor):
+            raise InvalidQueryError(_WRONG_CURSOR)
+        return NamePosition.parse(self.cursor)

@@ -32,7 +32,7 @@ from photo_pipeline.http import validation
 from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.storage.owner_views.photos import narrowed
 from photo_pipeline.storage.photos import Selection
-from photo_pipeline.text.user_input import clean, find_word, parse_times, parse_word
+from photo_pipeline.text.user_input import clean, find_word, parse_times, parse_word, printable
 
 SOURCES: Final = ("ai",)
 ALT_TEXTS: Final = ("missing",)
@@ -42,12 +42,13 @@ MAX_WORDS: Final = 20
 SHA256: Final = validation.matching("[0-9A-Fa-f]{64}", "64 hexadecimal digits")
 MAX_QUERY_IDS: Final = 100  # with more, the URL would be too long for some servers
 MAX_EXACT_VALUES: Final = 10_000
-"""This limits ``owner``, ``folder``, ``batch``, and all ``metadata`` terms together."""
+"""This limits each exact term, such as ``owner``, and all ``metadata`` terms together."""
 _ID: Final = validation.matching(
     "[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}", "the id of a photo"
 )
 _JOB_ID: Final = validation.matching("[0-9]{1,9}", "the id of a job")
 _CODE: Final = validation.matching(r"[\w-]{1,100}", "an error code, such as unreadable_image")
+_RATING: Final = validation.matching("-1|[0-5]", "a whole number from -1 to 5")
 _FINGERPRINT: Final = validation.matching("[0-9A-Fa-f]{16}", "16 hexadecimal digits")
 
 
@@ -91,8 +92,14 @@ def _limit_metadata(terms: Mapping[str, Sequence[str]]) -> Mapping[str, Sequence
     return terms
 
 
-def _parse_creator(text: str) -> str:
-    if name := one_line(text):
+def _parse_line(text: str) -> str:
+    if line := one_line(text):
+        return line
+    raise ValueError("must not be empty")
+
+
+def _parse_filename(text: str) -> str:
+    if name := printable(text).strip():  # as in an upload
         return name
     raise ValueError("must not be empty")
 
@@ -193,18 +200,35 @@ class PhotoTerms(BaseModel, extra="forbid"):
     )
     taken_from: _Period = Field(
         None,
-        description="Only photos taken on or after this day, month or year, in local time.",
+        description="Only photos taken in or after this year, month, day, minute or second, such "
+        "as `2019` or `2019-07-14T10:42`. It is the camera's local time, so it has no zone.",
         examples=["2019-07-14"],
     )
     taken_to: _Period = Field(
         None,
-        description="Only photos taken on or before this day, month or year, in local time.",
+        description="Only photos taken in or before this period, like `taken_from`. "
+        "`2019-07-14T10:42` includes that whole minute.",
         examples=["2019-07-14"],
     )
-    creator: _Exact[Annotated[str, BeforeValidator(_parse_creator)]] = Field(
+    creator: _Exact[Annotated[str, BeforeValidator(_parse_line)]] = Field(
         (),
         description="Only photos by a creator with this full name. Case does not matter.",
         examples=["Ada Example"],
+    )
+    keyword: _Exact[Annotated[str, BeforeValidator(_parse_line)]] = Field(
+        (),
+        description="Only photos with this whole keyword. Case does not matter. Visitors and "
+        "guests find only the keywords that they see.",
+        examples=["bib 204"],
+    )
+    filename: _Exact[Annotated[str, BeforeValidator(_parse_filename)]] = Field(
+        (),
+        description="Only photos with this whole file name. Case does not matter. Guests find only "
+        "the names that they see.",
+        examples=["Smith-2.jpg"],
+    )
+    rating: validation.Several[Annotated[int, Field(ge=-1, le=5), _RATING]] = Field(
+        (), description="Only photos with this `rating`. For at least four stars, send `4,5`."
     )
     owner: _Exact[OwnerId] = Field(
         (), description="Only photos of this owner, compared exactly.", examples=["ada"]
@@ -404,6 +428,12 @@ def _keys(query: PhotoTerms, presets: Sequence[str]) -> Iterator[tuple[str, ...]
         yield tuple(map(index_keys.folder_key, query.folder))
     if query.creator:
         yield tuple(map(index_keys.creator_key, query.creator))
+    if query.keyword:
+        yield tuple(map(index_keys.keyword_key, query.keyword))
+    if query.filename:
+        yield tuple(map(index_keys.filename_key, query.filename))
+    if query.rating:
+        yield tuple(map(index_keys.rating_key, query.rating))
     if query.batch:
         yield tuple(map(index_keys.batch_key, query.batch))
     for name, values in (query.metadata or {}).items():

@@ -15,12 +15,13 @@ from photo_pipeline.http.validation import OneOf, read_query
 
 VISITOR_TERMS: Final = frozenset(
     {
-        *("q", "label", "match", "creator", "alt_text", "taken_from", "taken_to"),
+        *("q", "label", "match", "creator", "keyword", "alt_text", "taken_from", "taken_to"),
         *("id", "from_", "to"),  # the id has the time of the upload
         *("owner", "status", "public"),
     }
 )
 """The terms that a visitor may use. Any other would reveal a field, by what it finds."""
+GUEST_TERMS: Final = VISITOR_TERMS | {"filename"}
 
 
 class ViewQuery(BaseModel):
@@ -65,10 +66,11 @@ def read_search(request: web.Request, model: type[_Search]) -> _Search:
     if not (query.for_visitors or caller.is_visitor):
         return query
     terms = query.model_fields_set & PhotoTerms.model_fields.keys()
-    if refused := sorted(terms - VISITOR_TERMS):
+    is_guest = caller.share is not None and caller.share.for_guests
+    if refused := sorted(terms - (GUEST_TERMS if is_guest else VISITOR_TERMS)):
         audience = "a share's token" if caller.share else f"view={VISITOR}"
         raise InvalidQueryError(f"{refused[0]}: not with {audience}")
-    if caller.share and caller.share.for_guests:
+    if is_guest:
         return query.model_copy(update={"view": GUEST})
     return query.model_copy(update={"view": VISITOR, "public": True})
 

@@ -20,7 +20,7 @@ from photo_pipeline.storage.mongo.client import Collection, Document, mongo_erro
 from photo_pipeline.storage.mongo.queries.photo_indexes import BAD_HINT, KEYS, SHORT_SORT_KEY
 from photo_pipeline.storage.mongo.queries.photo_selection import TAGS
 from photo_pipeline.storage.mongo.queries.sharding import count_stages, for_counting
-from photo_pipeline.storage.mongo.queries.taken_order import taken_ranges
+from photo_pipeline.storage.mongo.queries.taken_order import TakenDirection, taken_ranges
 from photo_pipeline.storage.mongo.queries.upload_order import has_keys, shortened
 
 MAX_CANDIDATES: Final = 5000
@@ -74,7 +74,11 @@ def up_to(bounds: Document, horizon: str, *, oldest_first: bool) -> Document:
 
 
 async def taken_horizon(
-    photos: Collection, matching: Document, bounds: Document, after: TakenKey | None
+    photos: Collection,
+    matching: Document,
+    bounds: Document,
+    direction: TakenDirection,
+    after: TakenKey | None,
 ) -> TakenKey | None:
     """Return the position at which a search by date taken stops, or None if it need not stop."""
     indexed_fields = {"owner", "status", TAKEN_AT}
@@ -86,11 +90,11 @@ async def taken_horizon(
     if index_suffices or await _any_rare(photos, other_terms):
         return None
     index = "by_owner_taken" if "owner" in index_query else "by_taken"
-    for query, order in taken_ranges(index_query, after):
+    for query, order in taken_ranges(index_query, direction, after):
         if candidate := await _last_candidate(photos, query, order, index):
             sort_field, _ = order[0]
             if sort_field == TAKEN_AT:  # stop before this time; the next page begins with it
-                return TakenKey(candidate[TAKEN_AT])
+                return direction.before(candidate[TAKEN_AT])
             # This range is sorted by id, because its photos have the same time, or no time.
             return TakenKey(query[TAKEN_AT] or "", candidate["_id"])
     return None

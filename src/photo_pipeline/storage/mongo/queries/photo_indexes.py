@@ -39,11 +39,17 @@ SHORT_SORT_KEY: Final = "short_place"
 """The sort key as 12 bytes. The index repeats it for each of a photo's 20 or so search keys, so the
 text form would double the size of the index."""
 
+NAME_KEY: Final = "name_key"
+"""The sort key of the file name."""
+
+_IN_OWNERS_FOLDER: Final[Document] = {"owner": {"$exists": True}, "folder": {"$gt": ""}}
+
 DECIDED: Final[Document] = {"moderation.by": {"$gt": ""}}
 """Matches photos with a moderator's decision; other verdicts have no ``by``."""
 
 BY_KEY: Final = "by_key"
-OLD_KEYS: Final = f"keys_before_{KEYS_VERSION}"
+OLD_KEYS_PREFIX: Final = "keys_before_"
+OLD_KEYS: Final = f"{OLD_KEYS_PREFIX}{KEYS_VERSION}"
 BY_END: Final = "by_end"
 LATE_PHOTOS: Final = "late_photos"
 """An index of direct uploads. Once it exists, lists sort these photos by ``listed_as``.
@@ -90,6 +96,16 @@ INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel(_LATEST_TAKEN, name="by_taken"),
     IndexModel(
         ["owner", *_LATEST_TAKEN], name="by_owner_taken", partialFilterExpression=_with("owner")
+    ),
+    IndexModel(
+        ["owner", "folder", "taken_at", "_id"],
+        name="folder_by_taken",
+        partialFilterExpression=_IN_OWNERS_FOLDER,
+    ),
+    IndexModel(
+        ["owner", "folder", NAME_KEY, "_id"],
+        name="folder_by_name",
+        partialFilterExpression=_IN_OWNERS_FOLDER,
     ),
     IndexModel(["batch", "status"], partialFilterExpression=_with("batch")),
     *_newest_first("found.faces", only=_with("found.faces")),

@@ -10,12 +10,12 @@ from typing import Final
 
 from bson import Regex
 
-from photo_pipeline.domain.search.index_keys import SOURCES, picture_key, preset_key
+from photo_pipeline.domain.search.index_keys import SOURCES, picture_key, preset_key, source_of
 from photo_pipeline.domain.search.plurals import other_numbers
 from photo_pipeline.domain.search.taken_order import AFTER_PERIOD
 from photo_pipeline.domain.search.words import split_words
 from photo_pipeline.domain.stage import ALT_TEXT
-from photo_pipeline.domain.texts.fields import CREATOR, TAKEN_AT
+from photo_pipeline.domain.texts.fields import TAKEN_AT
 from photo_pipeline.domain.views.visitor import SEARCHED_TEXTS
 from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
@@ -29,7 +29,7 @@ from photo_pipeline.storage.mongo.queries.photo_indexes import (
 )
 from photo_pipeline.storage.mongo.queries.public_photos import public_condition
 from photo_pipeline.storage.mongo.queries.shared_photos import shared_condition
-from photo_pipeline.storage.mongo.queries.visitor_texts import readable_condition
+from photo_pipeline.storage.mongo.queries.visitor_texts import SHOWS_FILENAME, readable_condition
 from photo_pipeline.storage.photos import Selection
 
 MAX_COMPLETIONS: Final = 20
@@ -196,12 +196,19 @@ def _visitor_conditions(selection: Selection) -> list[Document]:
     if not selection.for_visitors:
         return []
     conditions = [_visible_word(word, selection) for word in selection.words]
-    # The creator is the only exact value that a visitor may search for.
-    conditions += [_in_visible_text(CREATOR, keys) for keys in selection.keys]
+    conditions += [_has_visible_value(keys) for keys in selection.keys]
     if selection.without_alt_text:
         is_readable = readable_condition(ALT_TEXT)
         conditions.append({"$or": [WITHOUT_ALT_TEXT, {"$nor": [is_readable]}]})
     return conditions
+
+
+def _has_visible_value(keys: Sequence[str]) -> Document:
+    """Return the condition for photos that show the text from which the exact *keys* come."""
+    source = source_of(keys[0])
+    if source == "filename":
+        return SHOWS_FILENAME
+    return _in_visible_text(source, keys)
 
 
 def _visible_word(word: str, selection: Selection) -> Document:

@@ -14,10 +14,12 @@ from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import VERSION
 from photo_pipeline.domain.removal.trash import SAVED_FIELDS
 from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.texts.published import shows_filename
 from photo_pipeline.domain.views.summary import Listed, PhotoSummary, list_item
 from photo_pipeline.domain.views.visitor import VisitorPhoto
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.long_values import LongValues
+from photo_pipeline.storage.mongo.queries.photo_indexes import NAME_KEY
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -25,7 +27,7 @@ MAX_KEPT: Final = 500  # summaries, of about 15 kB each
 
 _UNUSED_FIELDS: Final = (
     *("timeline", "found", "found_by", "embedded", "text_layers", "texts", "candidate"),
-    *("camera", "details", "uploaded_by", "tracestate"),
+    *("camera", "details", "uploaded_by", "tracestate", NAME_KEY),
 )
 _UNUSED_STAGE_FIELDS: Final = (
     *("status", "attempts", "unended", "queued_at", "started_at", "finished_at", "worker", "error"),
@@ -55,7 +57,7 @@ _WITH_SAVED_STAGES: Final[Document] = SUMMARY_FIELDS | {
 }
 
 
-_READ_FOR_VISITORS: Final = ("camera", "embedded", "text_layers", "texts")
+_READ_FOR_VISITORS: Final = ("camera", "embedded", "text_layers", "texts", NAME_KEY)
 _FOR_VISITORS: Final[Document] = {
     **{path: False for path in SUMMARY_FIELDS if path not in _READ_FOR_VISITORS},
     "metadata": False,
@@ -121,7 +123,8 @@ class Summaries:
         if photo is None:
             return None
         can_expire = photo.removal is Removal.RESTORABLE  # which does not change the document
-        listed = Listed(photo.sort_key, make_item(photo))
+        name_key = document.get(NAME_KEY, "") if shows_filename(photo) else ""
+        listed = Listed(photo.sort_key, make_item(photo), name_key)
         if not can_expire:
             self._cache[cache_key] = listed
         return listed

@@ -1,10 +1,9 @@
-"""Read photos by date taken: the latest first, ties by id, and undated photos last.
+"""Read photos by date taken, in either direction: ties by id, and undated photos last.
 
 A burst, the photos of one second, is sorted in memory by EXIF's fractions of a second. They are
 not part of ``taken_at``, because clients and earlier releases rely on its format.
 
-A TakenKey is a position in this order. ``TakenKey(time)`` lies before all photos with that time,
-and ``TakenKey(time, "")`` lies after them.
+A TakenKey is a position in this order.
 """
 
 from collections.abc import Iterator
@@ -12,38 +11,78 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Final
 
-from pymongo import DESCENDING
+from pymongo import ASCENDING, DESCENDING
 
-from photo_pipeline.domain.search.taken_order import AFTER_PERIOD, TakenKey
+from photo_pipeline.domain.search.taken_order import AFTER_PERIOD, FIRST_ID, LAST_ID, TakenKey
 from photo_pipeline.domain.texts.fields import EMBEDDED, SUBSECOND, TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
 from photo_pipeline.storage.mongo.queries.changing_photos import find_photos
 
 MAX_BURST: Final = 128  # More photos of one second, such as scans, stay in the order of their ids.
 
-_BY_ID: Final = [("_id", DESCENDING)]
-_BY_TIME: Final = [(TAKEN_AT, DESCENDING), *_BY_ID]
+_BEFORE_TIME: Final = ("owner", "folder", "status")  # the fields that precede it in its indexes
+
+_Sort = list[tuple[str, int]]
+
+
+@dataclass(frozen=True, slots=True)
+class TakenDirection:
+    """Whether the earliest or the latest photos come first."""
+
+    sign: int
+    first_id: str  # sorts before all ids
+    last_id: str  # sorts after all ids
+
+    @property
+    def by_id(self) -> _Sort:
+        return [("_id", self.sign)]
+
+    @property
+    def by_time(self) -> _Sort:
+        return [(TAKEN_AT, self.sign), *self.by_id]
+
+    def before(self, taken_at: str) -> TakenKey:
+        """Return the position before all photos with this time."""
+        return TakenKey(taken_at, self.first_id)
+
+    def after(self, taken_at: str) -> TakenKey:
+        """Return the position after all photos with this time."""
+        return TakenKey(taken_at, self.last_id)
+
+    def between(self, start: str | None, end: str | None, *, with_end: bool = False) -> Document:
+        """Return the condition for the values that follow *start*, and precede *end*."""
+        follows, precedes = ("$gt", "$lt") if self.sign == ASCENDING else ("$lt", "$gt")
+        if with_end:
+            precedes += "e"
+        bounds = {follows: start, precedes: end}
+        return {operator: value for operator, value in bounds.items() if value}
+
+
+EARLIEST_FIRST: Final = TakenDirection(ASCENDING, FIRST_ID, LAST_ID)
+LATEST_FIRST: Final = TakenDirection(DESCENDING, LAST_ID, FIRST_ID)
 
 
 async def page_by_taken(
     photos: Collection,
     matching: Document,
+    direction: TakenDirection,
     after: TakenKey | None,
     limit: int,
+    *,
     fields: Document | None = None,
     until: TakenKey | None = None,
 ) -> list[Document]:
     """Return at most *limit* matching documents that follow the position *after*, up to *until*."""
     if fields:  # the projection must not exclude EMBEDDED, which has the fractions of a second
         fields = {name: shown for name, shown in fields.items() if name != EMBEDDED}
-    search = _TakenSearch(photos, matching, fields)
+    search = _TakenSearch(photos, matching, direction, fields)
     page: list[Document] = []
     with mongo_errors():
         if after:  # if the previous page ended within a burst, finish that burst first
             burst = await search.sorted_burst(after.taken_at, [], may_have_more=True)
             if burst:
                 page = _following(after.id, burst)
-                after = TakenKey(after.taken_at, "")
+                after = direction.after(after.taken_at)
         rest = await search.read(after, until, limit - len(page))
         for taken_at, group in groupby(rest, lambda document: document.get(TAKEN_AT) or ""):
             tied = list(group)
@@ -61,13 +100,14 @@ class _TakenSearch:
 
     photos: Collection
     matching: Document
+    direction: TakenDirection
     fields: Document | None
 
     async def read(
         self, start: TakenKey | None, end: TakenKey | None, count: int
     ) -> list[Document]:
         documents: list[Document] = []
-        for query, order in taken_ranges(self.matching, start, end):
+        for query, order in taken_ranges(self.matching, self.direction, start, end):
             if (free_slots := count - len(documents)) > 0:
                 documents += await find_photos(
                     self.photos, query, self.fields, sort=order, limit=free_slots
@@ -77,7 +117,7 @@ class _TakenSearch:
     async def sorted_burst(
         self, taken_at: str, tied: list[Document], *, may_have_more: bool
     ) -> list[Document]:
-        """Return the photos of one second, the latest first; [] if their ids decide the order.
+        """Return the photos of one second in order; [] if their ids decide the order.
 
         *tied* has the photos of that second that were already read. With *may_have_more*, its other
         photos are read too.
@@ -86,16 +126,18 @@ class _TakenSearch:
             return []
         photo_count = len(tied)
         if may_have_more:
-            same_second = {"status": self.matching["status"], TAKEN_AT: taken_at}
+            scope = {name: self.matching[name] for name in _BEFORE_TIME if name in self.matching}
+            same_second = {**scope, TAKEN_AT: taken_at}
             ids = await self.photos.find(same_second, ["_id"], limit=MAX_BURST + 1).to_list()
             photo_count = len(ids)
         if photo_count > MAX_BURST:
             return []
         if photo_count > len(tied):
-            tied = await self.read(TakenKey(taken_at), TakenKey(taken_at, ""), MAX_BURST)
+            start = self.direction.before(taken_at)
+            tied = await self.read(start, self.direction.after(taken_at), MAX_BURST)
         if not any(map(_subsecond, tied)):
             return []
-        return sorted(tied, key=_subsecond, reverse=True)
+        return sorted(tied, key=_subsecond, reverse=self.direction is LATEST_FIRST)
 
 
 def _following(photo_id: str, burst: list[Document]) -> list[Document]:
@@ -117,42 +159,59 @@ def _subsecond(document: Document) -> str:
 
 
 def taken_ranges(
-    matching: Document, after: TakenKey | None, until: TakenKey | None = None
-) -> Iterator[tuple[Document, list[tuple[str, int]]]]:
+    matching: Document,
+    direction: TakenDirection,
+    after: TakenKey | None,
+    until: TakenKey | None = None,
+) -> Iterator[tuple[Document, _Sort]]:
     """Yield queries for consecutive ranges of the index.
 
     A single query would read all photos with the same time again for each page, and thousands of
     scans may have the same date.
     """
-    if after and until and after <= until:  # the order is descending, so nothing is left
+    if after and until and _has_reached(after, until, direction):
         return
     any_date = {"$gte": "", "$lt": AFTER_PERIOD}
     bounds = matching.get(TAKEN_AT, any_date)  # None if the query asks for undated photos
     is_past_dated_photos = after is not None and not after.taken_at
     if bounds and not is_past_dated_photos:
-        yield from _dated_ranges(matching, bounds, after, until)
+        yield from _dated_ranges(matching, bounds, direction, after, until)
         if until and until.taken_at:  # the page ends before the undated photos
             return
     if matching.get(TAKEN_AT) is None:  # no date range excludes the undated photos
-        start = after if after and is_past_dated_photos else TakenKey(taken_at="")
-        yield {**matching, TAKEN_AT: None, **_ids(start, until)}, _BY_ID
+        start = after if after and is_past_dated_photos else direction.before("")
+        yield _tied(matching, direction, start, until), direction.by_id
+
+
+def _has_reached(position: TakenKey, end: TakenKey, direction: TakenDirection) -> bool:
+    if bool(position.taken_at) != bool(end.taken_at):
+        return not position.taken_at  # undated photos are last in both directions
+    return position >= end if direction is EARLIEST_FIRST else position <= end
 
 
 def _dated_ranges(
-    matching: Document, bounds: Document, after: TakenKey | None, until: TakenKey | None
-) -> Iterator[tuple[Document, list[tuple[str, int]]]]:
-    """Yield a query for the remaining photos with the time of *after*, then for earlier photos."""
-    earlier = dict(bounds)
-    if after is not None:
-        if bounds["$gte"] <= after.taken_at < bounds["$lt"]:
-            yield {**matching, TAKEN_AT: after.taken_at, **_ids(after, until)}, _BY_ID
-        earlier["$lt"] = min(after.taken_at, bounds["$lt"])
-    if until and until.taken_at:
-        earlier["$gt"] = until.taken_at
-    yield {**matching, TAKEN_AT: earlier}, _BY_TIME
+    matching: Document,
+    bounds: Document,
+    direction: TakenDirection,
+    after: TakenKey | None,
+    until: TakenKey | None,
+) -> Iterator[tuple[Document, _Sort]]:
+    """Yield a query for the remaining photos with the time of *after*, then for the other times."""
+    start = after.taken_at if after else None
+    end = until.taken_at if until else None
+    if after and after.id != direction.last_id and bounds["$gte"] <= after.taken_at < bounds["$lt"]:
+        yield _tied(matching, direction, after, until), direction.by_id
+    if start and start == end:
+        return
+    times = {**bounds, **direction.between(start, end)}
+    times["$lt"] = min(times["$lt"], bounds["$lt"])
+    yield {**matching, TAKEN_AT: times}, direction.by_time
 
 
-def _ids(after: TakenKey, until: TakenKey | None) -> Document:
-    """Return the condition for the ids that follow *after* among photos with the same time."""
-    lower_bound = {"$gte": until.id} if until and until.taken_at == after.taken_at else {}
-    return {"_id": {"$lt": after.id, **lower_bound}}
+def _tied(
+    matching: Document, direction: TakenDirection, after: TakenKey, until: TakenKey | None
+) -> Document:
+    """Return the query for the photos that follow *after*, and have the same time or no time."""
+    last_id = until.id if until and until.taken_at == after.taken_at else None
+    ids = direction.between(after.id, last_id, with_end=True)
+    return {**matching, TAKEN_AT: after.taken_at or None, "_id": ids}

@@ -20,6 +20,9 @@ _NOT_BLURRED: Final[Document] = {
     f"preset.{GUARDED_PLATES}": {"$exists": False},
 }
 
+SHOWS_FILENAME: Final[Document] = {**_NOT_BLURRED, "edit.cover.0": {"$exists": False}}
+"""This is ``shows_filename`` as a query."""
+
 _ALT_TEXTS_OF_FILE: Final = ["$embedded.alt_text", "$stages.resize.facts.alt_text"]
 _HAS_LEGACY_ALT_TEXT: Final[Document] = {
     "text_layers": None,
