@@ -389,6 +389,7 @@ class Photo(OriginalFile):
     creator: str | None = None
     copyright: str | None = None
     taken_at: str | None = None
+    rating: int | None = None
     camera: Camera | None = None
     details: Texts | None = None
     origin: Origin | None = None

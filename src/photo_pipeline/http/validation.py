@@ -29,6 +29,11 @@ _INDEX: Final = re.compile(r"\[[0-9]*\]$")
 _CACHE_BUSTERS: Final = frozenset({"_", "_dc", "_t", "cb", "nocache", "rand", "random", "t", "ts"})
 """Parameters that programs and libraries such as jQuery add, to bypass caches."""
 
+_COMPARISON: Final = re.compile(r"[<>]|![\s=]*$")
+"""A query has no operators: ``rating>=4`` is the parameter ``rating>`` with the value 4."""
+_EXACT_NAMES: Final = frozenset({"rating", "keyword", "filename"})
+"""These parameters refuse a comparison, which the lenient spelling of names would drop."""
+
 PRIVATE: Final = "private"
 _PRIVATE_NAME: Final = re.compile(r"private(?:\[[0-9]*\])?", re.IGNORECASE)
 """This must not match ``_private``, which Spring sends as ``on`` even for an unticked checkbox."""
@@ -71,9 +76,12 @@ def parse_query(
         wildcard_pair = _parse_wildcard_parameter(wildcard, raw_name, value) if wildcard else None
         if wildcard_pair:
             key, key_value = wildcard_pair
+            _refuse_comparison(key)
             wildcard_values[key].append(key_value)
             continue
         name = find_parameter(raw_name, fields)
+        if name in _EXACT_NAMES:
+            _refuse_comparison(raw_name)
         if name is not None:
             values[name].append(value)
             continue
@@ -89,6 +97,12 @@ def parse_query(
         return model.model_validate(data)
     except ValidationError as error:
         raise InvalidQueryError(describe_errors(error, model)) from error
+
+
+def _refuse_comparison(name: str) -> None:
+    if _COMPARISON.search(name):
+        remedy = "repeat the term for each value that you want"
+        raise InvalidQueryError(f"{name}: a term cannot compare or exclude; {remedy}")
 
 
 def find_parameter(raw_name: str, names: Iterable[str]) -> str | None:

@@ -58,15 +58,18 @@ CASES: Mapping[str, tuple[list[str], dict[str, Any]]] = {
     ),
     "digikam tree": (
         ["-XMP-digiKam:TagsList=Animals/Birds/Puffin"],
-        {"keywords": ["Animals", "Birds", "Puffin"]},
+        {"details": {"keyword_paths": "Animals|Birds|Puffin"}},
     ),
     "lightroom tree": (
         [
             "-XMP:Subject=Bergen",
             *("-HierarchicalSubject=Places|Bergen", "-HierarchicalSubject=darktable|exported"),
         ],
-        {"keywords": ["Bergen", "Places"]},
+        {"keywords": ["Bergen"], "details": {"keyword_paths": "Places|Bergen"}},
     ),
+    "stars": (["-XMP:Rating=4"], {"rating": 4}),
+    "rejected": (["-XMP:Rating=-1"], {"rating": -1}),
+    "too many stars": (["-XMP:Rating=50"], {}),
     "stock": ([f"-XMP:Subject={word}" for word in STOCK], {"keywords": STOCK}),
     "iptc stock": ([f"-IPTC:Keywords={word}" for word in STOCK], {"keywords": STOCK}),
     "commas": (
@@ -116,14 +119,17 @@ CASES: Mapping[str, tuple[list[str], dict[str, Any]]] = {
         [
             *(f"-XMP-iptcExt:DigitalSourceType={SOURCE_TYPE}", "-XMP:Title=Harbour"),
             *("-WebStatement=https://example.org/licence", "-HierarchicalSubject=Sea|Ships"),
-            "-XMP-exif:DateTimeOriginal=1974:08:03 15:00:00",
+            *("-XMP-exif:DateTimeOriginal=1974:08:03 15:00:00", "-XMP:Rating=5"),
         ],
         {
             "origin": AI,
             "title": "Harbour",
-            "keywords": ["Sea", "Ships"],
+            "rating": 5,
             "taken_at": "1974-08-03T15:00:00",
-            "details": {"web_statement": "https://example.org/licence"},
+            "details": {
+                "web_statement": "https://example.org/licence",
+                "keyword_paths": "Sea|Ships",
+            },
         },
     ),
 }

@@ -29,32 +29,39 @@ TIMES = (
         ({"taken_to": "1973"}, slice(7, 8)),
         ({"taken_from": "2021-01"}, slice(2)),
         ({"taken_from": "2021", "taken_to": "1974"}, slice(0)),
+        ({"taken_from": "2021-01-01T00:30", "taken_to": "2021-01-01T00:30"}, slice(1, 2)),
+        ({"taken_from": "2021-01-01T00:30:01"}, slice(1)),
         ({"undated": True}, slice(8, None)),
         ({"words": ("photo",), "begin": "00000000-0000-7000-8000-000000000000"}, slice(None)),
     ],
 )
+@pytest.mark.parametrize("oldest_first", [False, True])
 async def test_pages_have_each_photo_once_and_undated_ones_last(
-    photos: Photos, terms: dict[str, Any], matching: slice
+    photos: Photos, terms: dict[str, Any], matching: slice, *, oldest_first: bool
 ) -> None:
     stored = [make_photo(taken_at=time) for time in (*TIMES[1::2], *TIMES[::2])]
     for photo in stored:
         await photos.insert(photo)
     keys = sorted((TakenKey(photo.taken_at or "", photo.id) for photo in stored), reverse=True)
-    selection = Selection(statuses=NOT_DELETED, by_taken=True, **terms)
+    selection = Selection(statuses=NOT_DELETED, by_taken=True, oldest_first=oldest_first, **terms)
     found: list[TakenKey] = []
     while page := await photos.page(
         replace(selection, after_taken=found[-1] if found else None), 2
     ):
         found += [TakenKey(photo.taken_at or "", photo.id) for photo in page]
-    assert found == keys[matching]
+    expected = keys[matching]
+    if oldest_first:
+        expected.sort(key=lambda key: (not key.taken_at, key))
+    assert found == expected
     assert await photos.counts.selected(selection) == len(found)
     ids = [each async for some in photos.ids(replace(selection, by_taken=False)) for each in some]
     assert sorted(ids) == sorted(key.id for key in found)
 
 
 @pytest.mark.parametrize("limit", [1, 2, 4, 20])
+@pytest.mark.parametrize(("oldest_first", "expected"), [(False, "abcdefg"), (True, "gfedcba")])
 async def test_burst_is_in_the_order_of_its_fractions(
-    emptied_photos: MongoPhotos, limit: int
+    emptied_photos: MongoPhotos, limit: int, expected: str, *, oldest_first: bool
 ) -> None:
     photos, second = emptied_photos, "2021-01-01T10:00:00"
     shots = {"a": "", "c": "5", "e": "090", "b": "900", "f": "", "d": "100", "g": "999"}
@@ -63,12 +70,13 @@ async def test_burst_is_in_the_order_of_its_fractions(
         time = times.get(name, second)
         embedded = {"taken_at": time, "subsecond": subsecond}
         await photos.insert(make_photo(filename=name, taken_at=time, embedded=embedded))
-    selection, names = Selection(statuses=NOT_DELETED, by_taken=True), ""
+    selection = Selection(statuses=NOT_DELETED, by_taken=True, oldest_first=oldest_first)
+    names = ""
     while page := await photos.summaries(selection, limit, UNKNOWN):
         names += "".join(each.item.filename for each in page)
         last = page[-1].item
         selection = replace(selection, after_taken=TakenKey(last.taken_at or "", last.id))
-    assert names == "abcdefg"
+    assert names == expected
     # The photo of a cursor may have been deleted.
-    gone = replace(selection, after_taken=TakenKey(second, "0"))
-    assert [photo.filename for photo in await photos.page(gone, 9)] == list("bcdefg")
+    gone = replace(selection, after_taken=TakenKey(second, "1"))
+    assert [photo.filename for photo in await photos.page(gone, 9)] == list(expected[1:])

@@ -44,6 +44,7 @@ CLEARED: dict[str, Any] = {
     "creator": WORD,
     "copyright": WORD,
     "taken_at": "2019-07-14",
+    "rating": 4,
     "camera": Camera(make=WORD),
     "details": {"credit": WORD},
     "origin": Origin(source_type=None, ai=True, told_by="xmp"),

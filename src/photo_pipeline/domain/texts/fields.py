@@ -34,6 +34,8 @@ TITLE: Final = "title"
 CREATOR: Final = "creator"
 TAKEN_AT: Final = "taken_at"
 RATING: Final = "rating"
+KEYWORD_PATHS: Final = "keyword_paths"
+"""Keyword hierarchies, such as ``Clients|Smith``. Visitors never see them."""
 DIGITIZED_AT: Final = "digitized_at"
 """When the picture was scanned or its file created; used if no layer has TAKEN_AT."""
 SUBSECOND: Final = "subsecond"  # the decimals of the file's TAKEN_AT; they only order bursts
@@ -50,16 +52,19 @@ DESCRIPTIONS: Final = frozenset({ALT_TEXT, TITLE, HEADLINE, CAPTION, KEYWORDS})
 EDITABLE_DETAILS: Final = ("credit", "usage_terms")
 EDITABLE: Final = (*PLAIN, KEYWORDS, *EDITABLE_DETAILS)
 _PLACE: Final = ("location", "city", "state", "country")
-SEARCHED_DETAILS: Final = (*_PLACE, "event", "people", "job_id", "identifier", "source", "credit")
+SEARCHED_DETAILS: Final = (
+    *(*_PLACE, "event", "people", "job_id", "identifier", "source", "credit"),
+    KEYWORD_PATHS,
+)
 DETAILS: Final = (*SEARCHED_DETAILS, "usage_terms", "web_statement", "licence", "licensor_url")
 STORED: Final = (
-    *(*PLAIN, KEYWORDS, *DETAILS, *EQUIPMENT.values(), *EXPOSURE.values()),
+    *(*PLAIN, KEYWORDS, RATING, *DETAILS, *EQUIPMENT.values(), *EXPOSURE.values()),
     *(DIGITIZED_AT, DATA_MINING, "constraints", SOURCE_TYPE, AI_SYSTEM, AI_SYSTEM_VERSION, TOLD_BY),
 )
 """The fields of a file that the status document is made from, or that a replacement inherits."""
-_INHERITED: Final = frozenset(STORED).difference(_PLACE, EXPOSURE.values())
+_INHERITED: Final = frozenset(STORED).difference(_PLACE, EXPOSURE.values(), [RATING])
 """A user may replace a file to hide where it was taken, so no place is inherited. The exposure
-describes only its own file."""
+describes only its own file, and a file without a rating has had its stars removed."""
 GROUPS: Final[Mapping[str, Group]] = {
     **FIELDS,
     **dict.fromkeys((TAKEN_AT, DIGITIZED_AT), Group.CAPTURE_TIME),
@@ -126,6 +131,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         return {
             **{name: texts.get(name) for name in (*PLAIN, DATA_MINING)},
             KEYWORDS: texts[KEYWORDS].split(SEPARATOR) if KEYWORDS in texts else None,
+            RATING: int(texts[RATING]) if RATING in texts else None,
             "camera": describe_camera(texts),
             "details": {name: texts[name] for name in DETAILS if name in texts} or None,
             ORIGIN: origin and origin.model_dump(),
@@ -251,6 +257,8 @@ def _completed(texts: Texts, former: Texts) -> dict[str, str]:
     outdated: set[str] = set()
     if any(name in texts for name in EQUIPMENT.values()):
         outdated.update(EQUIPMENT.values())  # do not mix two cameras
+    if KEYWORDS in texts:
+        outdated.add(KEYWORD_PATHS)
     if AI_SYSTEM in texts:
         outdated.add(AI_SYSTEM_VERSION)
     if SOURCE_TYPE in texts and texts[SOURCE_TYPE] not in AI_SOURCE_TYPES:

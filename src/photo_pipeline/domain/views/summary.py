@@ -50,6 +50,7 @@ class PhotoSummary(TolerantModel, frozen=True, extra="ignore"):
     copyright: str | None = None
     focal_point: tuple[float, float] | None = None
     taken_at: str | None = Field(None, description=document.TAKEN_AT_MEANS)
+    rating: int | None = Field(None, description=document.RATING_MEANS)
     metadata: Mapping[str, Any] = Field(default_factory=dict)
     labels: list[str] = Field(
         default_factory=list,
@@ -103,10 +104,10 @@ def without_reserved(item: PhotoSummary | VisitorPhoto) -> PhotoSummary | Visito
 
 
 def list_item(
-    photo: Photo, public_url: PublicUrl, *, for_visitors: bool
+    photo: Photo, public_url: PublicUrl, *, for_visitors: bool, for_guests: bool = False
 ) -> PhotoSummary | VisitorPhoto:
     if for_visitors:
-        return visitor_photo(photo, public_url)
+        return visitor_photo(photo, public_url, for_guests=for_guests)
     return summary(photo, public_url)
 
 

@@ -14,7 +14,7 @@ from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.photo import DETECT, Photo
 from photo_pipeline.domain.search.label_rules import shown_facts
 from photo_pipeline.domain.texts.camera import Camera
-from photo_pipeline.domain.texts.published import visitor_texts
+from photo_pipeline.domain.texts.published import shows_filename, visitor_texts
 from photo_pipeline.domain.tolerant_model import TolerantModel
 from photo_pipeline.urls.public_url import PublicUrl
 
@@ -44,6 +44,9 @@ class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
     """
 
     id: str = Field(description="The photo's id.")
+    filename: str | None = _optional(
+        "The name of the uploaded file. Only for guests, unless the photo is covered or blurred."
+    )
     width: int = Field(description="The width of the edited picture in pixels.")
     height: int = Field(description="The height of the edited picture in pixels.")
     renditions: list[VisitorRendition] = Field(
@@ -68,8 +71,8 @@ class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
     score: float | None = _optional("The similarity, in searches with `about` and similar photos.")
 
 
-def visitor_photo(photo: Photo, public_url: PublicUrl) -> VisitorPhoto:
-    """Return the view of *photo*, which must be ``public``."""
+def visitor_photo(photo: Photo, public_url: PublicUrl, *, for_guests: bool = False) -> VisitorPhoto:
+    """Return the view of *photo*, which must be ``public``, or shown by a share."""
     served = document.rendition_documents(photo, public_url)
     renditions = [each for each in served if not each.reserved]
     names = {each.name for each in renditions}
@@ -77,6 +80,7 @@ def visitor_photo(photo: Photo, public_url: PublicUrl) -> VisitorPhoto:
     tags = DetectFacts(shown_facts(photo.facts(DETECT))).tags
     fields = {
         "id": photo.id,
+        "filename": photo.filename if for_guests and shows_filename(photo) else None,
         "width": photo.width,
         "height": photo.height,
         "renditions": [vars(each) for each in listed],

@@ -12,9 +12,8 @@ from typing import Any, Final, NamedTuple
 from PIL.PngImagePlugin import PngInfo
 
 from photo_pipeline.domain.presets.metadata import FIELDS, Group, with_implied
-from photo_pipeline.domain.stage import KEYWORDS
 from photo_pipeline.domain.texts import capture_time
-from photo_pipeline.domain.texts.fields import DETAILS, DIGITIZED_AT, SUBSECOND, TAKEN_AT
+from photo_pipeline.domain.texts.fields import DETAILS, DIGITIZED_AT, RATING, SUBSECOND, TAKEN_AT
 from photo_pipeline.imaging.containers import chunks
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, tolerant
 from photo_pipeline.imaging.containers.isobmff import heif_blocks, jp2_blocks
@@ -24,9 +23,9 @@ from photo_pipeline.imaging.decode.orientation import UPRIGHT
 from photo_pipeline.imaging.metadata.camera_defaults import has_grok_signature, is_camera_default
 from photo_pipeline.imaging.metadata.exif import exif_items, make_exif
 from photo_pipeline.imaging.metadata.iptc import iptc_items, resource_blocks
-from photo_pipeline.imaging.metadata.items import Item, as_field, join_keywords, one_line
+from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
 from photo_pipeline.imaging.metadata.manifest_items import manifest_items
-from photo_pipeline.imaging.metadata.xmp import KEYWORD_PATHS, LISTS, xmp_items
+from photo_pipeline.imaging.metadata.xmp import LISTS, xmp_items
 from photo_pipeline.imaging.metadata.xmp_packet import make_xmp
 from photo_pipeline.text.legacy_encodings import guess_text
 
@@ -40,7 +39,7 @@ IGNORED: Final = frozenset({Group.TECHNICAL, Group.UNKNOWN, Group.PHOTOSHOP})
 
 _TIME_PREFIXES: Final = {TAKEN_AT: "captured", DIGITIZED_AT: "digitized"}
 """EXIF and IPTC store a time in parts: the items PREFIX_at, PREFIX_time and PREFIX_offset."""
-_DETAILS: Final = {*DETAILS, SUBSECOND} - FIELDS.keys()
+_DETAILS: Final = {*DETAILS, RATING, SUBSECOND} - FIELDS.keys()
 
 JPEG: Final = b"\xff\xd8\xff"
 TIFF: Final = frozenset({b"II*\0", b"MM\0*", b"II+\0", b"MM\0+"})
@@ -122,9 +121,6 @@ def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
     fields["captured_at"], fields["captured_offset"] = capture_time.as_exif(times[TAKEN_AT])
     for name in LISTS & fields.keys():
         fields[name] = as_field(name, fields[name])
-    if KEYWORD_PATHS in values_by_field:  # each level of a hierarchical keyword is a keyword too
-        levels = _best(values_by_field[KEYWORD_PATHS])
-        fields[KEYWORDS] = join_keywords([fields.get(KEYWORDS, ""), levels])
 
     details = {name: _best(values_by_field[name]) for name in values_by_field if name in _DETAILS}
     return Metadata(

@@ -14,7 +14,8 @@ from xml.parsers import expat
 from photo_pipeline.domain.presets.metadata import FIELDS as FIELD_GROUPS
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.domain.provenance import read_data_mining, read_source_type
-from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
+from photo_pipeline.domain.texts.fields import KEYWORD_PATHS, RATING
+from photo_pipeline.imaging.metadata.items import Item, as_field, join_keywords, one_line
 from photo_pipeline.imaging.metadata.panorama import GPANO, PROPERTIES, read_number, read_projection
 from photo_pipeline.text.legacy_encodings import guess_text
 
@@ -72,7 +73,6 @@ FIELDS: Final[dict[tuple[str, str], str]] = {
     **{(GPANO, name): field for field, name in PROPERTIES.items()},
 }
 LISTS: Final = frozenset({"creator", "keywords"})
-KEYWORD_PATHS: Final = "keyword_paths"
 KEYWORD_TREES: Final = {
     ("http://ns.adobe.com/lightroom/1.0/", "hierarchicalSubject"): "|",
     ("http://www.digikam.org/ns/1.0/", "TagsList"): "/",
@@ -85,6 +85,7 @@ READ_AS: Final[dict[tuple[str, ...], str]] = {
     (EXIF, "DateTimeOriginal"): "captured_at",
     (EXIF, "DateTimeDigitized"): "digitized_at",
     (XMP, "CreateDate"): "digitized_at",
+    (XMP, "Rating"): RATING,
     (TIFF, "Make"): "make",
     (TIFF, "Model"): "model",
     (EXIF_EXTENSION, "LensModel"): "lens_model",
@@ -136,6 +137,12 @@ def _integer(value: str) -> str:
     return str(int(value)) if re.fullmatch(r"[0-9]{1,9}", value) else ""
 
 
+def _rating(value: str) -> str:
+    """Return the whole stars, from -1 to 5, else "". XMP allows decimals."""
+    found = re.fullmatch(r"(-1|[0-5])(\.[0-9]+)?", value)
+    return found[1] if found else ""
+
+
 def _rational(value: str) -> str:
     """Return a positive number as the fraction that a rendition's EXIF would have, else ""."""
     if not re.fullmatch(r"[0-9]{1,10}(\.[0-9]{1,20}|/[1-9][0-9]{0,9})?", value):
@@ -153,6 +160,7 @@ READERS: Final[Mapping[str, Callable[[str], str]]] = {
     "projection": read_projection,
     **dict.fromkeys(("exposure_time", "f_number", "focal_length"), _rational),
     "iso": _integer,
+    RATING: _rating,
 }
 """Fields that are not free text. Their readers return "" for a value that does not belong there."""
 
@@ -340,19 +348,17 @@ def _read_only_items(packet: Packet) -> Iterator[Item]:
             if field in READERS:
                 text = READERS[field](text)
             yield Item(Group.TECHNICAL, value=text, read_as=field)
-    if levels := _keyword_levels(values_by_path):
-        yield Item(Group.TECHNICAL, value="; ".join(levels), read_as=KEYWORD_PATHS)
+    if keyword_paths := join_keywords(_keyword_paths(values_by_path)):
+        yield Item(Group.TECHNICAL, value=keyword_paths, read_as=KEYWORD_PATHS)
 
 
-def _keyword_levels(values_by_path: Mapping[tuple[str, ...], Sequence[str]]) -> list[str]:
-    """Split each keyword path, such as "Animals|Birds", and return the levels of all paths."""
-    levels: list[str] = []
+def _keyword_paths(values_by_path: Mapping[tuple[str, ...], Sequence[str]]) -> Iterator[str]:
+    """Yield the keyword paths of all programs as Lightroom writes them: "Animals|Birds"."""
     for name, separator in KEYWORD_TREES.items():
         for keyword_path in values_by_path.get(name, ()):
-            root, *descendants = keyword_path.split(separator)
-            if root not in INTERNAL_TREES:
-                levels += [root, *descendants]
-    return levels
+            levels = keyword_path.split(separator)
+            if levels[0] not in INTERNAL_TREES:
+                yield "|".join(levels)
 
 
 def _without_padding(data: bytes) -> bytes:

@@ -34,6 +34,10 @@ NEGATIONS = [
     {"owner": {"!=": "sam"}},
     {"owner<>": "sam"},
     {"faces": {">": 0}},
+    {"rating>": 4},
+    {"rating": {">=": 4}},
+    {"metadata": {"rating": {">=": 4}}},
+    {"metadata.state!": "sold"},
     {"taken_to>": "2020"},
     {"from<": "2020-01-01"},
     {"q": "!dog"},
@@ -44,7 +48,7 @@ NEGATIONS = [
 
 @pytest.fixture(autouse=True)
 async def _photo(world: World) -> None:
-    photo = make_photo(filename="regatta dog.jpg", owner="-sam", metadata={"state!": "-1"})
+    photo = make_photo(filename="regatta dog.jpg", owner="-sam", metadata={"!state": "-1"})
     await world.accept(photo)
     await world.run()
 
@@ -91,7 +95,7 @@ async def test_other_dashes_and_marks_keep_their_meaning(client: Client) -> None
         {"owner": "-sam"},
         {"from>": "2020-01-01", "to": {"<=": "2999-01-01"}},
         {"preset": "^default$"},
-        {"metadata": {"state!": "-1"}},
+        {"metadata": {"!state": "-1"}},
         {"preset": "De-Fault,print-proof"},
         {"Alt-Text[]": "missing"},
         {"q": "regatta! -cat -!mouse"},

@@ -72,6 +72,13 @@ def deleted_by(job_id: int) -> dict[str, Any]:
 TERMS = {
     "q": Term("q=harbour", {"title": "Harbour"}, {"title": "Hill"}, is_personal=True),
     "creator": Term("creator=Ada", {"creator": "Ada"}, {"creator": "Adam"}, is_personal=True),
+    "keyword": Term(
+        "keyword=BIB 20", {"keywords": ("bib 20",)}, {"keywords": ("bib 204",)}, is_personal=True
+    ),
+    "filename": Term(
+        "filename=a.JPG", {"filename": "A.jpg"}, {"filename": "a.jpg.png"}, is_personal=True
+    ),
+    "rating": Term("rating=-1,0", {"rating": 0}, {"rating": None}),
     "folder": Term("folder=1890", {"folder": "1890/a"}, {"folder": "1890s"}, is_personal=True),
     "metadata": Term(
         "metadata.order=7", {"metadata": {"order": 7}}, {"metadata": {"row": 7}}, is_personal=True

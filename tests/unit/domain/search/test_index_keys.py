@@ -17,7 +17,9 @@ from photo_pipeline.domain.search.index_keys import (
 @pytest.mark.parametrize(
     ("source", "value", "keys"),
     [
-        ("keywords", ("Kiel", "old harbour"), ["kiel", "old", "harbour"]),
+        ("keywords", ("Kiel", "old harbour"), ["+kiel", "+old harbour", "kiel", "old", "harbour"]),
+        ("filename", "Été 2.JPG", ["&été 2.jpg", "ete", "2", "jpg"]),
+        ("rating", 0, ["*0"]),
         ("folder", "1890/Day 1", ["/1890", "/1890/day 1", "1890", "day", "1"]),
         ("batch", "Order 7", ["@Order 7"]),
         ("preset", {"name": "web", "version": "3fa9"}, ["#web", "#web:3fa9"]),

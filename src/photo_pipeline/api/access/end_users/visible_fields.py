@@ -23,7 +23,8 @@ _PHOTO: Final = (
     "id status revision filename folder owner batch content_type bytes width height preset "
     "preset_version metadata alt_text title headline caption taken_at origin data_mining "
     "created_at updated_at finished_at renditions srcset srcset_auto placeholder moderation error "
-    "links picture_version focal_point keywords creator copyright restorable_until private public"
+    "links picture_version focal_point keywords creator copyright restorable_until private public "
+    "rating"
 )
 _RENDITION: Final = "name stage width height format content_type bytes sha256 url reserved"
 _CHANGE: Final = "type revision at stage attempt error"
@@ -32,8 +33,9 @@ FIELDS: Final[Mapping[str, str]] = {
     "StatusDocument": f"{_PHOTO} waits_for sha256 edit cover original_size camera details "
     "stages detection facts timeline replacement",
     "PhotoSummary": f"{_PHOTO} stage labels tags score",
-    "VisitorPhoto": "id width height renditions srcset srcset_auto picture_version placeholder "
-    "alt_text title headline caption keywords creator copyright taken_at tags camera score",
+    "VisitorPhoto": "id filename width height renditions srcset srcset_auto picture_version "
+    "placeholder alt_text title headline caption keywords creator copyright taken_at tags camera "
+    "score",
     "VisitorRendition": "name width height format url",
     "StageDocument": "name status attempts queued_at started_at finished_at wait_ms work_ms error",
     "TimelineDocument": _CHANGE,
@@ -86,7 +88,7 @@ FIELDS: Final[Mapping[str, str]] = {
 """The visible fields of each model. Models are named by strings to avoid import cycles."""
 
 FOR_OWNERS_ONLY: Final = frozenset(
-    {"title", "creator", "copyright", "taken_at", "camera", "details"}
+    {"title", "creator", "copyright", "taken_at", "rating", "camera", "details"}
 )
 """Users of an upload URL see neither these status document fields nor the watermark's text."""
 

@@ -125,7 +125,12 @@ class BestMatches:
         items = []
         for match in found.matches[:limit]:
             score = max(match.score, 0.0)  # a photo that only its tag has found may be below 0
-            item = list_item(match.photo, public_url, for_visitors=self.selection.for_visitors)
+            item = list_item(
+                match.photo,
+                public_url,
+                for_visitors=self.selection.for_visitors,
+                for_guests=self.selection.for_guests,
+            )
             items.append(item.model_copy(update={"score": score}))
         if self.selection.public:
             items = [without_reserved(item) for item in items]

@@ -5,7 +5,7 @@ preset. A search word matches as a prefix. Its *completions* are the stored keys
 """
 
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from bson import Regex
@@ -76,16 +76,22 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
         conditions.append({"_id": one_or_any(selection.ids)})
     conditions += _visitor_conditions(selection)
     conditions += _claimed(selection)
-    if selection.public is not None:
-        conditions.append(public_condition(public=selection.public))
+    conditions += _audience(selection)
     if share := selection.share:
         matching |= {"owner": share.owner, "folder": share.folder}  # for the choice of an index
-        conditions.append(shared_condition(share) | owned_by(selection.owners))
     if conditions:
         matching["$and"] = conditions
     if selection.excluded:
         matching["$nor"] = [_excluded(words, selection) for words in selection.excluded]
     return matching
+
+
+def _audience(selection: Selection) -> Iterator[Document]:
+    """Yield the conditions on who gets the photos."""
+    if selection.public is not None:
+        yield public_condition(public=selection.public)
+    if selection.share:
+        yield shared_condition(selection.share) | owned_by(selection.owners)
 
 
 def _taken(selection: Selection) -> Document:

@@ -97,7 +97,12 @@ class Summaries:
     ) -> list[Listed]:
         """Return the summaries of the readable *documents*, in the view of *selection*."""
         for_visitors = selection.for_visitors
-        make_item = partial(list_item, public_url=public_url, for_visitors=for_visitors)
+        make_item = partial(
+            list_item,
+            public_url=public_url,
+            for_visitors=for_visitors,
+            for_guests=selection.for_guests,
+        )
         signer = public_url.signer
         # Plain values, because hashing a dataclass for each photo would slow lists down.
         urls = public_url.text, tuple(signer.secrets), signer.signs_private, signer.expiry()
