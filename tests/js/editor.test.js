@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { draftOf, requestOf, restored, rotated } from "#page/views/photo/editor/geometry.js";
+import { draftOf, requestOf, restored, rotated, withSide } from "#page/views/photo/editor/geometry.js";
 
 const CROPPED = draftOf({ edit: { crop: [0, 0, 0.5, 1] }, focal_point: null });
 
@@ -11,4 +11,9 @@ test("a rotation sends the turned crop", () => {
 
 test("the whole picture is sent as null, because a missing crop would stay", () => {
   assert.deepEqual(requestOf(restored(CROPPED)).edit, { flip: false, rotate: 0, crop: null });
+});
+
+test("a typed position stays, and shrinks the crop only as far as it must", () => {
+  assert.deepEqual(withSide(CROPPED, 0, 0.25).crop, [0.25, 0, 0.5, 1]);
+  assert.deepEqual(withSide(CROPPED, 1, 0.25).crop, [0, 0.25, 0.5, 0.75]);
 });

@@ -22,6 +22,7 @@ for (const [query, texts] of [
   ["from=2026-12-01&to=2026-12-01", ["1 December"]],
   ["from=2024-02-01&q=cat&to=2024-02-29", ["February 2024", "cat"]],
   ["from=2026-11-01&to=2026-11-29", ["1 November – 29 November"]],
+  ["taken_from=2019-07-01&from=2026-12-22&taken_to=2019-07-31", ["Date taken: July 2019", "Today"]],
   ["from=soon", ["since soon"]],
 ])
   test(`chips of ${query}`, () => assert.deepEqual(chips(query), texts));

@@ -78,9 +78,9 @@ async def test_uploads_within_the_limits_of_a_key(fleet: Fleet, page: Page) -> N
     uploads = page.get_by_role("region", name="Uploads")
     await expect(uploads).to_contain_text("1 photo uploaded")
     await drop(page, [SAMPLES / "galaxies.webp"])
-    await expect(uploads).to_contain_text("1 failed")
+    await expect(uploads).to_contain_text("1 not uploaded")
     await uploads.get_by_role("link").click()
-    refused = "galaxies.webp: your key has reached its daily upload limit"
+    refused = "galaxies.webp: the daily limit of uploads and edits is reached"
     await expect(page.get_by_text(refused)).to_be_visible()
     assert streams == []  # the API would refuse them
 

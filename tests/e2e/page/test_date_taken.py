@@ -76,3 +76,24 @@ async def test_long_gallery_by_date_taken_is_paged_and_has_a_rail(page: Page, se
         )
         await expect(page.locator(".tile").last).to_have_text("IMG_0459.jpg")
         assert seen.complaints == []
+
+
+async def test_search_for_a_day_follows_the_order(page: Page, seen: Seen) -> None:
+    days = ["2019-07-14", "2019-07-14", "2019-08-01"]
+    changes = {n: {"taken_at": f"{day}T23:30:00-11:00"} for n, day in enumerate(days)}
+    async with gallery(4, changes=changes) as served:
+        await page.goto(f"{served.url}/#/photos?order=taken")
+        await page.locator("#search").fill("14 July 2019")
+        await expect(page.get_by_role("group", name="Date").locator("small")).to_have_text("2")
+        await page.keyboard.press("Enter")
+        chips = page.locator(".search .chip")
+        await expect(chips).to_have_text(["Date taken: 14 July 2019"])
+        await expect(page.locator(".tile")).to_have_count(2)
+
+        await page.get_by_role("button", name="Dates").click()
+        dialog = page.get_by_role("dialog", name="Date taken")
+        await dialog.get_by_label("To").fill("2019-08-01")
+        await dialog.get_by_role("button", name="Show").click()
+        await expect(chips).to_have_text(["Date taken: 14 July 2019 \u2013 1 August 2019"])
+        await expect(page.locator(".tile")).to_have_count(3)
+        assert seen.complaints == []

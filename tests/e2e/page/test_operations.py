@@ -11,11 +11,12 @@ import pytest
 from PIL import Image
 from playwright.async_api import Browser, Page, expect
 
+from photo_pipeline.domain.moderation import Gate, Moderation
 from photo_pipeline.domain.photo import utc_now
 from support.broken_resize import break_resize
 from support.browser import DEADLINE_MS, Seen, noon_zone, watch
 from support.operations import operations
-from support.owners import Caller
+from support.owners import Caller, http_session
 from support.paths import SAMPLES
 from support.purge_api import purge_api
 from support.servers.commands import run_command
@@ -58,6 +59,7 @@ async def test_failure_group_gets_a_dry_run_and_a_replay(
     await failures.get_by_role("button", name="Test one").click()
     await expect(failures).to_contain_text("It works now", timeout=DEADLINE_MS)
     await failures.get_by_role("button", name="Replay all 3").click()
+    await expect(failures).not_to_contain_text("It works now")
     await expect(failures).to_contain_text("Nothing has failed.", timeout=DEADLINE_MS)
     assert {d["status"] for d in await fleet.outcomes(api, ids)} == {"done"}
     await page.get_by_role("link", name="Photos", exact=True).click()
@@ -400,3 +402,30 @@ async def test_missing_reconcile_and_search_are_named(
         return "running     warning  search: no process with this role is ready" in ended.output
 
     await until(check_names_search)
+
+
+async def test_paused_job_stays_behind_ten_newer_ones(page: Page, seen: Seen) -> None:
+    async with operations() as service, http_session() as http:
+        api = Caller(http, service.url)
+        photos = {"ids": [await service.add()]}
+        jobs = [await api.start_job("reprocess", photos, state="paused") for _ in range(13)]
+        for job in jobs[1:]:
+            await api.json(f"/jobs/{job['id']}", "POST", json={"state": "stopped"})
+        await page.goto(f"{service.url}/#/operations")
+        rows = page.get_by_role("region", name="Jobs").get_by_role("listitem")
+        await expect(rows).to_have_count(11)
+        await expect(rows.last.get_by_role("button", name="Resume")).to_be_visible()
+        await page.get_by_role("button", name="Show earlier jobs").click()
+        await expect(rows).to_have_count(13)
+        await expect(page.get_by_role("button", name="Show earlier jobs")).to_have_count(0)
+        assert len((await api.json("/jobs?finished=true"))["items"]) == 12
+        assert seen.complaints == []
+
+
+async def test_damaged_file_neither_awaits_detection_nor_offers_a_retry(page: Page) -> None:
+    async with operations() as service:
+        photo_id = await service.fail("cut.jpg", moderation=Moderation(gate=Gate.HOLD))
+        await page.goto(f"{service.url}/#/photos/{photo_id}")
+        await expect(page.locator(".notice h2")).to_have_text(["The file is damaged"])
+        await expect(page.locator(".photo")).not_to_contain_text("moderat")
+        await expect(page.get_by_role("button", name="Try again")).to_have_count(0)

@@ -34,7 +34,7 @@ async def test_publish_and_links_default_to_the_public_picture(
         assert (await page.evaluate(READ)).endswith("/160-blurred")
         await expect(page.get_by_text(WARNING)).to_have_count(0)
 
-        await page.get_by_label("Picture to publish").select_option(label="320, not public")
+        await page.get_by_label("Picture", exact=True).select_option(label="320, not public")
         await expect(page.get_by_text(WARNING)).to_be_visible()
 
         dialog = page.get_by_role("dialog")

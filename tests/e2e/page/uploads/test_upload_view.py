@@ -73,7 +73,7 @@ async def test_links_to_all_photos_take_two_taps(
     ]
     assert copied[0].endswith("/1280-watermarked")
 
-    await page.get_by_label("Picture to publish").select_option("640")
+    await page.get_by_label("Picture", exact=True).select_option("640")
     await links.click()
     await until(lambda: page.evaluate(f"{READ}.then(text => text.endsWith('/640'))"))
     await expect(page.locator("#toast")).to_contain_text("Copied")

@@ -112,7 +112,8 @@ async def test_damaged_photo_shows_its_error_and_other_files_are_refused(
     tile = page.locator(".tile.failed")
     await expect(tile).to_contain_text("The file is damaged", timeout=DEADLINE_MS)
     await expect(page.locator(".tile")).to_have_count(1)
-    await expect(page.get_by_role("region", name="Uploads")).to_contain_text("2 failed")
+    notes = page.get_by_role("region", name="Uploads").locator("a span")
+    await expect(notes).to_have_text(["1 failed", "1 not uploaded"])
     await expect(page.get_by_role("button", name="again")).to_have_count(0)
     opened = asyncio.Event()
 
