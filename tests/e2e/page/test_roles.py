@@ -163,6 +163,20 @@ async def test_typed_crop_is_saved(studio: Studio, page: Page) -> None:
     assert (await studio.finished(photo_id))["edit"]["crop"] == [0.25, 0.25, 0.5, 0.5]
 
 
+async def test_same_file_for_a_covered_photo_is_explained(studio: Studio, page: Page) -> None:
+    photo_id = await studio.upload("covered.jpg", 8)
+    cover = {"boxes": [[0, 0, 0.5, 0.5]]}
+    assert await studio.api.status(f"/photos/{photo_id}/cover", "POST", json=cover) < 300
+    await studio.finished(photo_id)
+    await studio.open(page, f"photos/{photo_id}")
+    async with page.expect_file_chooser() as choosing:
+        await page.get_by_role("button", name="Replace").click()
+    file = {"name": "same.jpg", "mimeType": "image/jpeg", "buffer": _picture(8)}
+    await (await choosing.value).set_files(file)
+    await page.get_by_role("dialog").get_by_role("button", name="Replace").click()
+    await expect(page.locator("#toast")).to_contain_text("would only lose its cover")
+
+
 @pytest.mark.parametrize("language", ["en", "es"])
 async def test_long_names_stay_on_a_phone_screen(studio: Studio, page: Page, language: str) -> None:
     await studio.api.status(f"/owners/{LONG}", "PUT", json={"name": LONG})

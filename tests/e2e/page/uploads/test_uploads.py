@@ -95,10 +95,13 @@ async def test_a_dropped_folder_is_searched_for_photos(
     await page.goto(shared_api.url)
     await expect(page.get_by_role("button", name="Choose photos")).to_be_visible()
     await drop(page, [tmp_path / "shoot", SAMPLES / "coffee-gps.jpg"])
-    await expect(page.get_by_text("Skipped 2 files in unsupported formats")).to_be_visible()
     await _expect_ready(page, 3)
     await expect(page.get_by_role("region", name="Uploads")).not_to_contain_text("failed")
     assert await _names(fleet, shared_api) == ["CAT.JPG", "cat.dng", "coffee-gps.jpg"]
+    await page.get_by_role("link", name="2 files skipped").click()
+    await page.reload()
+    for name in ("shoot/notes.txt", "shoot/day-1/cat.dng"):
+        await expect(page.get_by_text(name)).to_be_visible()
 
 
 async def test_damaged_photo_shows_its_error_and_other_files_are_refused(

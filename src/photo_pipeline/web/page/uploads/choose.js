@@ -33,7 +33,7 @@ const preset = () =>
 
 /** Open the chooser for files, or for a folder. */
 export function choose(folder = false) {
-  if (may("upload")) pickFiles({ folder, multiple: true }, (files) => accept(folder ? photosOf(files) : files));
+  if (may("upload")) pickFiles({ folder, multiple: true }, (files) => (folder ? accept([], files) : accept(files)));
 }
 
 /** Open the browser's file dialog, and call *picked* with the files. */
@@ -61,23 +61,26 @@ const isRaw = ({ name }) => /\.dng$/i.test(name);
 /** What the files of one shot share. A Pixel writes X.RAW-01.COVER.jpg and X.RAW-02.ORIGINAL.dng. */
 const shotOf = (file) => `${folderOf(file)}/${file.name.toLowerCase().replace(/\.(raw-\d\d\..*|[^.]*)$/, "")}`;
 
-/** Skip videos, notes and other files that a folder may contain, and the raw file of a RAW+JPEG pair. */
-function photosOf(files) {
+/** Sort the *files* of folders into `photos`, and the `skipped` names: videos, notes, the raw file of a RAW+JPEG pair. */
+function sortOut(files) {
   const developed = new Set(files.filter((file) => isPhoto(file) && !isRaw(file)).map(shotOf));
   const isWanted = (file) => isPhoto(file) && !(isRaw(file) && developed.has(shotOf(file)));
   const others = files.filter((file) => !isWanted(file) && !isHidden(file));
-  if (others.length) toast(t("uploads.leftOut", { n: others.length, name: others[0].name }));
-  return files.filter(isWanted);
+  const skipped = others.map((file) => `${folderOf(file)}/${file.name}`);
+  return { photos: files.filter(isWanted), skipped };
 }
 
-async function accept(files) {
-  const chosen = files.filter((file) => !isHidden(file));
-  if (!chosen.length) return;
+/** Upload single *files*, and the photos among those *inFolders*. */
+async function accept(files, inFolders = []) {
+  const { photos, skipped } = sortOut(inFolders);
+  const chosen = [...files, ...photos].filter((file) => !isHidden(file));
+  if (!chosen.length) return toast(t("uploads.noPhoto"));
   let latest = null;
   for (const [batch, uploads] of await recall(chosen, preset(), uploadsPrivately())) {
     latest = batch ?? newBatch(uploads.length);
     enqueue(latest, uploads);
   }
+  latest?.skip(skipped);
   if (location.hash.startsWith("#/uploads")) latest && go(`#/uploads/${latest.id}`);
   else if (!["", "#/", "#/photos"].includes(location.hash)) location.hash = "#/photos";
   window.scrollTo(0, 0);
@@ -154,9 +157,8 @@ export function acceptDrops() {
     depth = 0;
     render(null, layer);
     if (!may("upload")) return;
-    const files = await everyFile(event.dataTransfer);
-    if (files.length) accept(files);
-    else toast(t("uploads.noPhoto"));
+    const { single, inFolders } = await everyFile(event.dataTransfer);
+    accept(single, inFolders);
   });
   addEventListener("paste", (event) => {
     const files = [...(event.clipboardData?.files ?? [])];
@@ -164,14 +166,14 @@ export function acceptDrops() {
   });
 }
 
-/** All files that were dropped, and the photos in folders. */
+/** The dropped files: `single` ones, and those `inFolders`. */
 async function everyFile({ items, files }) {
   // Only folders and unknown formats have no type; asking about every file would take seconds for a thousand.
   const entries = [...items]
     .filter(({ kind, type }) => kind === "file" && !type)
     .map((item) => item.webkitGetAsEntry?.());
   const folders = entries.filter((entry) => entry?.isDirectory);
-  const found = [...files].filter((file) => !folders.some(({ name }) => name === file.name));
+  const single = [...files].filter((file) => !folders.some(({ name }) => name === file.name));
   const inFolders = [];
   const walk = async (entry) => {
     if (entry.isFile) {
@@ -184,5 +186,5 @@ async function everyFile({ items, files }) {
     for (let some = await next(); some.length; some = await next()) for (const one of some) await walk(one);
   };
   for (const folder of folders) await walk(folder);
-  return [...found, ...photosOf(inFolders)];
+  return { single, inFolders };
 }

@@ -62,7 +62,10 @@ async function replace(photo, file, form) {
     toast(t("photo.replace.sent", { file: file.name })); // the notice in the photo view reports the rest
     refreshQuietly(photo);
   } catch (error) {
-    toast(t("photo.replace.refused", { name: photo.filename, reason: uploadReason(error.code, error.detail) }));
+    // The API's detail for the same file names a route, which only a program can use.
+    const isSameFile = error.code === "invalid_request" && photo.edit?.cover;
+    const reason = isSameFile ? t("photo.replace.sameFile") : uploadReason(error.code, error.detail);
+    toast(t("photo.replace.refused", { name: photo.filename, reason }));
   } finally {
     progress.remove();
   }
