@@ -19,6 +19,7 @@ from photo_pipeline.domain.facts.resize import ResizeFacts
 from photo_pipeline.domain.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.pictures.content_credentials import Credentials, Edit
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
 from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.preset import Preset, Serve
@@ -284,6 +285,7 @@ class OriginalFile(_Facts):
     width: int
     height: int
     original: str
+    decoder_version: DecoderVersion = DecoderVersion.FIRST  # read it with ``Photo.decoded_as``
 
     @property
     def subfolder(self) -> str:
@@ -549,6 +551,13 @@ class Photo(OriginalFile):
     @property
     def resizing(self) -> ResizeFacts:
         return ResizeFacts(self.facts(RESIZE))
+
+    @property
+    def decoded_as(self) -> DecoderVersion:
+        """The rules by which every stage decodes the original."""
+        if self.resizing.widens_palette:
+            return DecoderVersion.WIDE_PALETTES
+        return self.decoder_version
 
     @property
     def watermarking(self) -> WatermarkFacts:

@@ -24,11 +24,9 @@ TIMINGS: Final = "timings_ms"
 STAGE_FLAGS: Final = "photo_pipeline:flags"
 """Stores ``Output.flags``. The key is not ``flags``, which a stage may use for something else."""
 WIDENED_PALETTE: Final = "photo_pipeline:widened_palette"
-"""True if this stage and all earlier ones have seen a TIFF's 8-bit palette in its real colours.
+"""True if the stage has decoded the original as ``DecoderVersion.WIDE_PALETTES``.
 
-Releases up to 0.9.0 decode such a file as black, and moderation has judged it so. So only a new
-file may get its colours: its upload sets this fact of ``resize``, and each run passes the fact on.
-A worker of 0.9.0 drops the fact. If that happens in ``resize``, the photo is black from then on."""
+A photo with that version has only this fact, and no ``decoder_version``. Each run passes it on."""
 PLACEHOLDER: Final = "placeholder"
 """A tiny picture, shown while the photo loads."""
 ANIMATED: Final = "animated"

@@ -12,6 +12,7 @@ from typing import Final
 from pydantic import BaseModel
 
 from photo_pipeline.domain.photo import WITH_FILES, Photo, utc_now
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.removal.trash import undeleted
 from photo_pipeline.domain.runs.replacing import with_candidate
 from photo_pipeline.domain.texts.fields import CREATOR
@@ -30,6 +31,7 @@ class UploadRecord(BaseModel, frozen=True, extra="ignore"):
     preset_version: str
     private: bool = False
     texts: tuple[str, ...] | None = None  # None in the records of release 0.7.0
+    decoder_version: DecoderVersion = DecoderVersion.FIRST  # of the uploaded file
     at: datetime
 
     @property
@@ -53,6 +55,7 @@ async def write_upload_record(photo: Photo, blobs: Blobs) -> None:
         preset_version=preset.version,
         private=photo.private,
         texts=photo.layers.overridden_names,
+        decoder_version=photo.decoder_version,
         at=utc_now(),
     )
     await blobs.write(upload_record_key(photo.id), record.model_dump_json().encode())

@@ -8,6 +8,7 @@ import io
 from collections.abc import AsyncIterator
 from dataclasses import replace
 from hashlib import sha256
+from pathlib import Path
 from typing import Any
 
 import numpy as np
@@ -15,6 +16,7 @@ import pytest
 from PIL import Image
 
 from photo_pipeline.client import Client
+from released.pictures import grey_tiff_with_alpha_plane
 from released.releases import latest_first, since
 from released.responses import SIGNATURE
 from released.stored import Stored
@@ -164,8 +166,9 @@ async def _pixels(client: Client, photo_id: str) -> np.ndarray:
 
 
 @SINCE_0_11
-async def test_reprocessing_keeps_cover_and_crop_in_place(stored: Stored, fleet: Fleet) -> None:
+async def test_cover_and_crop_stay_in_place(stored: Stored, fleet: Fleet, anybody: Caller) -> None:
     api = await fleet.start_api("api,resize", environment=stored.settings)
+    back_end = replace(anybody, url=api.url, secret=stored.responses["key"])
     client = Client(api.url, stored.responses["key"])
     for name in TURNED:
         photo_id = stored.photos[name]["id"]
@@ -178,3 +181,39 @@ async def test_reprocessing_keeps_cover_and_crop_in_place(stored: Stored, fleet:
         after = await _pixels(client, photo_id)
         assert after.shape == before.shape, name
         assert np.abs(after - before).max() <= MAX_DIFFERENCE, name
+
+        edit = photo.edit.model_dump(mode="json", include={"crop"}) | {"flip": True}
+        left, top, width, height = edit["crop"]
+        edit["crop"] = [1 - left - width, top, width, height]
+        await back_end.json(f"/photos/{photo_id}", "PATCH", json={"edit": edit})
+
+        assert (await client.wait(photo_id)).status == "done", name
+        mirrored = (await _pixels(client, photo_id))[:, ::-1]
+        assert mirrored.shape == before.shape, name
+        assert np.abs(mirrored - before).max() <= MAX_DIFFERENCE, name
+
+
+@SINCE_0_11
+async def test_invisible_tiff_appears_only_after_a_new_check(
+    stored: Stored, fleet: Fleet, anybody: Caller, tmp_path: Path
+) -> None:
+    api = await fleet.start_api("api,workers", environment=stored.settings)
+    visitor = replace(anybody, url=api.url)
+    client = Client(api.url, stored.responses["key"])
+    photo_id = stored.photos["invisible"]["id"]
+    name = stored.photos["invisible"]["renditions"][0]["name"]
+
+    await client.reprocess(photo_id)
+
+    assert (await client.wait(photo_id)).moderation.verdict == "approved"
+    picture = Image.open(io.BytesIO(await client.picture(photo_id, name)))
+    assert picture.getchannel("A").getextrema() == (0, 0)
+
+    file = tmp_path / "invisible.tif"
+    file.write_bytes(grey_tiff_with_alpha_plane())
+    await client.replace(photo_id, file)
+
+    photo = await fleet.outcome(api, photo_id)
+    assert "transparent" not in photo["facts"]["resize"]
+    assert photo["moderation"]["verdict"] == "review"
+    assert await visitor.status(f"/photos/{photo_id}/{name}") == 403

@@ -64,8 +64,8 @@ class InlineExecutor:
                 raise self.failures[step.stage].popleft()
             stage = self.stages[step.stage]
             parameters = stage.typed(step.parameters)
-            inputs = step_inputs(step._asdict(), stage.reads(parameters), known)
-            return stage.transform(inputs, parameters)
+            with step_inputs(step._asdict(), stage.reads(parameters), known) as inputs:
+                return stage.transform(inputs, parameters)
 
 
 async def run_one(executor: Sandbox, inputs: Mapping[str, Input], step: Step) -> Output:

@@ -12,6 +12,7 @@ import pytest
 from photo_pipeline.domain.changes import stage_done
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
@@ -39,6 +40,7 @@ from photo_pipeline.tools.recovery.owners import repeat_transfers
 from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
 from photo_pipeline.workflows.file_removal import needed_keys
 from photo_pipeline.workflows.takedowns import record_takedowns
+from released.pictures import turned_files
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import STAGES, make_photo
 from support.recovery import recreate_documents, takedown_recovery
@@ -127,6 +129,42 @@ async def test_upload_keeps_its_owner_and_restrictions(
     assert (photo.owner, photo.preset.name, photo.private) == ("ada", preset, private)
     assert not photo.private_by_owner
     assert (f"{photo.id}: made private" in capsys.readouterr().out) is private
+
+
+BY_DECODER_VERSION = pytest.mark.parametrize(
+    ("version", "size"), [(DecoderVersion.FIRST, (108, 72)), (DecoderVersion.CURRENT, (72, 108))]
+)
+
+
+@BY_DECODER_VERSION
+async def test_upload_keeps_its_decoder_version(backup: Backup, version, size) -> None:
+    blobs = backup.takedowns.blobs
+    upload = make_photo(preset=PLANS.presets.named("default"), decoder_version=version)
+    await blobs.write(upload.original, turned_files()["damaged_exif.jpg"])
+    await write_upload_record(upload, blobs)
+    if version is DecoderVersion.FIRST:  # an old record lacks the field
+        record = await read_upload_record(upload.id, blobs)
+        old_record = record.model_dump_json(exclude={"decoder_version"})
+        await blobs.write(upload_record_key(upload.id), old_record.encode())
+
+    photo = await backup.recreate(upload)
+
+    assert (photo.decoded_as, photo.original_size) == (version, size)
+
+
+@BY_DECODER_VERSION
+async def test_replacement_keeps_its_decoder_version(backup: Backup, version, size) -> None:
+    photo = backup.site.photo
+    key = replacement_key(photo.id, "new.jpg", "jpeg")
+    await backup.takedowns.blobs.write(key, turned_files()["damaged_exif.jpg"])
+    new_file = {"original": key, "decoder_version": version, "replaced_at": utc_now()}
+    records = takedowns_of(photo.model_copy(update=new_file))
+    (replaced,) = (each for each in records if each.kind is TakedownKind.REPLACED)
+    await backup.record(TakedownKind.REPLACED, **vars(replaced.details))
+
+    photo = await backup.repeat()
+
+    assert (photo.decoded_as, photo.original_size) == (version, size)
 
 
 async def test_upload_without_a_record_is_published_only_on_request(backup: Backup) -> None:

@@ -317,7 +317,6 @@ async def _new_photo(
         sha256=written.sha256,
         width=probed.width,
         height=probed.height,
-        has_narrow_palette=probed.has_narrow_palette,
         focal_point=form.focal_point,
         metadata=form.metadata,
         alt_text=form.alt_text,

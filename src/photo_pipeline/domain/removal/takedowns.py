@@ -30,6 +30,7 @@ from photo_pipeline.domain.photo import (
     TimelineEntry,
     utc_now,
 )
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.privacy import hiding_claims
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry
@@ -86,6 +87,7 @@ class TakedownDetails(BaseModel, frozen=True, extra="ignore"):
     original_released: bool = False
     uncovered: bool = False  # see ``LastEdit``
     subfolder: str = ""  # where the new original is
+    decoder_version: DecoderVersion = DecoderVersion.FIRST  # of the new original
     texts_dropped_at: datetime | None = None  # by this replacement or an earlier one
     sha256: str | None = None
     hash: str | None = None
@@ -147,7 +149,10 @@ def takedowns_of(photo: Photo, entry: BlocklistEntry | None = None) -> Iterator[
     if at := photo.replaced_at:
         # Leave out the file's checksum, because the record remains after the photo is erased.
         details = TakedownDetails(
-            subfolder=photo.subfolder, texts_dropped_at=photo.texts_dropped_at, uncovered=uncovered
+            subfolder=photo.subfolder,
+            decoder_version=photo.decoded_as,
+            texts_dropped_at=photo.texts_dropped_at,
+            uncovered=uncovered,
         )
         yield Takedown(subject=photo.id, kind=TakedownKind.REPLACED, at=at, details=details)
     # A replacement also sets `last_edit`, but it already has its own record.

@@ -1,25 +1,18 @@
 """Build the status document of a new photo."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
 from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.claims import Claim, only
 from photo_pipeline.domain.moderation import needs_moderator
-from photo_pipeline.domain.photo import RESIZE, Photo, Position, StageSlot, TimelineEntry, utc_now
+from photo_pipeline.domain.photo import Photo, Position, StageSlot, TimelineEntry, utc_now
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.stage import ALT_TEXT, WIDENED_PALETTE
+from photo_pipeline.domain.stage import ALT_TEXT
 from photo_pipeline.domain.status import EventType, StageStatus
 from photo_pipeline.domain.texts.fields import TextLayers
 from photo_pipeline.domain.trace_context import Trace
-
-
-def first_slots(pipeline: Sequence[str], *, has_narrow_palette: bool) -> dict[str, StageSlot]:
-    """Return the stages of a file that has just arrived, so that nobody has judged it yet."""
-    slots = {name: StageSlot() for name in pipeline}
-    if has_narrow_palette:
-        slots[RESIZE] = StageSlot(facts={WIDENED_PALETTE: True})
-    return slots
 
 
 def new_photo(
@@ -34,7 +27,7 @@ def new_photo(
     private: bool = False,
     private_by_owner: bool = False,
     blocklist_label: str | None = None,
-    has_narrow_palette: bool = False,
+    decoder_version: DecoderVersion = DecoderVersion.CURRENT,
     **upload: Any,
 ) -> Photo:
     """Return a photo that waits for its first stage. *upload* has further fields of ``Photo``.
@@ -46,7 +39,7 @@ def new_photo(
     if alt_text:
         sent[ALT_TEXT] = alt_text
     layers = TextLayers(filename=upload["filename"], sidecar=sidecar or {}, upload=sent)
-    stages = first_slots(pipeline, has_narrow_palette=has_narrow_palette)
+    stages = {name: StageSlot() for name in pipeline}
     if not background:
         stages[pipeline[0]] = stages[pipeline[0]].model_copy(update={"queued_at": now})
     position = Position(stage=pipeline[0], status=StageStatus.PENDING, since=now)
@@ -54,6 +47,7 @@ def new_photo(
     return Photo(
         **(layers.stored | layers.shown | upload),
         **trace.headers(),
+        decoder_version=decoder_version,
         preset=preset,
         pipeline=pipeline,
         created_at=now,

@@ -1,17 +1,20 @@
-"""Open a photo despite damaged EXIF, and with the orientation that it was stored with."""
+"""Open a photo and find its orientation despite damaged EXIF."""
 
 import struct
+from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, Final
 
 from PIL import ExifTags, Image
 from PIL.TiffImagePlugin import ImageFileDirectory_v2
 
-from photo_pipeline.imaging.containers.tiff import COUNT_BYTES, ENTRY_BYTES, OFFSET_BYTES
-from photo_pipeline.imaging.decode.headers.tiff import VALUE_BYTES
+from photo_pipeline.imaging.containers.tiff import COUNT_BYTES, ENTRY_BYTES
 from photo_pipeline.imaging.decode.orientation import orientation
 
 PREFIX: Final = b"Exif\0\0"
+ORIENTED_BY_EXIF: Final = frozenset({"jpeg", "png", "webp"})
+
+ExifEntry = tuple[int, int, int, int]  # tag, type, number of values, and the values or their offset
 
 _read_value: Final = ImageFileDirectory_v2.__getitem__
 
@@ -32,41 +35,29 @@ def _read_value_or_zero(directory: ImageFileDirectory_v2, tag: int) -> Any:
 ImageFileDirectory_v2.__getitem__ = _read_value_or_zero  # type: ignore[method-assign]
 
 
-def orient_by_tags_before_damage(image: Image.Image) -> None:
-    """Let only the tags before the first damage in the EXIF of *image* give its orientation.
+def orient_by_first_entries(
+    name: str,
+    image: Image.Image,
+    count_usable: Callable[[list[ExifEntry], int], int] = lambda entries, _: len(entries),
+) -> None:
+    """Take the orientation of *image* from what is left of a truncated EXIF directory.
 
-    Stored photos were oriented in this way, and their covers and crops are fractions of that
-    picture. Pillow would read past a value that lies outside the EXIF, and drop a whole directory
-    that is too short for its count.
+    Pillow would drop the whole directory. *name* is the format. *count_usable* gets the remaining
+    entries and the size of the EXIF, and returns how many of the entries count.
     """
-    with suppress(Exception):  # the parsers may raise anything on damaged EXIF
-        exif = image.info.get("exif", b"").removeprefix(PREFIX).removeprefix(PREFIX)
-        if exif and (shortened := _shortened(exif)):
-            undamaged = Image.Image()
-            undamaged.info = image.info | {"exif": shortened}
-            Image.Image.getexif(image)[ExifTags.Base.Orientation] = orientation(undamaged)
-
-
-def _shortened(exif: bytes) -> bytes | None:
-    """Return *exif* with its first directory ending before the damage, or None if it has none.
-
-    Pillow does not say where the damage is, so this function visits the entries itself.
-    """
-    order = "<" if exif.startswith(b"II") else ">"
-    (start,) = struct.unpack_from(f"{order}I", exif, 4)
-    (count,) = struct.unpack_from(f"{order}H", exif, start)
-    total_bytes = 0
-    for index in range(count):
-        at = start + COUNT_BYTES + index * ENTRY_BYTES
-        if at + ENTRY_BYTES > len(exif):
-            break
-        _, type_, value_count, offset = struct.unpack_from(f"{order}HHII", exif, at)
-        value_bytes = value_count * VALUE_BYTES[type_] if type_ < len(VALUE_BYTES) else 0
-        if value_bytes > OFFSET_BYTES:
-            total_bytes += value_bytes
-            is_skipped = total_bytes > len(exif)  # a wrong length, unlike a wrong offset
-            if not is_skipped and offset + value_bytes > len(exif):
-                break
-    else:
-        return None
-    return exif[:start] + struct.pack(f"{order}H", index) + exif[start + COUNT_BYTES :]
+    if name not in ORIENTED_BY_EXIF:
+        return
+    with suppress(Exception):  # the parsers may raise anything on missing or damaged EXIF
+        exif = image.info["exif"].removeprefix(PREFIX).removeprefix(PREFIX)
+        order = "<" if exif.startswith(b"II") else ">"
+        (count_at,) = struct.unpack_from(f"{order}I", exif, 4)
+        (count,) = struct.unpack_from(f"{order}H", exif, count_at)
+        table_at = count_at + COUNT_BYTES
+        remaining = min(count, (len(exif) - table_at) // ENTRY_BYTES)
+        table = exif[table_at : table_at + remaining * ENTRY_BYTES]
+        usable = count_usable(list(struct.iter_unpack(f"{order}HHII", table)), len(exif))
+        if usable < count:
+            shortened = exif[:count_at] + struct.pack(f"{order}H", usable) + exif[table_at:]
+            repaired = Image.Image()
+            repaired.info = image.info | {"exif": shortened}
+            Image.Image.getexif(image)[ExifTags.Base.Orientation] = orientation(repaired)

@@ -12,8 +12,9 @@ from PIL.ImageFile import ImageFile
 
 from photo_pipeline import errors
 from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import hdr_profile
-from photo_pipeline.imaging.decode.damaged_exif import orient_by_tags_before_damage
+from photo_pipeline.imaging.decode.damaged_exif import orient_by_first_entries
 from photo_pipeline.imaging.decode.headers.dng import is_dng
+from photo_pipeline.imaging.decode.legacy import LEGACY_OPENERS, is_legacy, orient_as_stored
 from photo_pipeline.imaging.decode.limited_reads import LimitedReads
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
 from photo_pipeline.imaging.decode.pixel_limit import check_pixels
@@ -23,7 +24,7 @@ from photo_pipeline.imaging.decode.readers.jpeg import open_jpeg
 from photo_pipeline.imaging.decode.readers.jpeg2000 import open_jpeg2000
 from photo_pipeline.imaging.decode.readers.png import open_png
 from photo_pipeline.imaging.decode.readers.profiles import add_camera_profile, add_profile
-from photo_pipeline.imaging.decode.readers.tiff import open_tiff
+from photo_pipeline.imaging.decode.readers.tiff import open_any_tiff
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, check_format, sniff
 
 HeaderT = TypeVar("HeaderT", bound=Image.Image)
@@ -44,7 +45,7 @@ OPENERS: Final[dict[str, Callable[[IO[bytes]], ImageFile]]] = {
     "png": open_png,
     "webp": _lazy("photo_pipeline.imaging.decode.readers.webp", "WebP"),
     "gif": Gif,
-    "tiff": open_tiff,
+    "tiff": open_any_tiff,
     "bmp": Bmp,
     "avif": _lazy(_HEIF, "open_avif"),
     "heic": _lazy(_HEIF, "open_heic"),
@@ -54,8 +55,6 @@ OPENERS: Final[dict[str, Callable[[IO[bytes]], ImageFile]]] = {
 }
 """The plug-ins are called directly, not through ``Image.open``. So a file reaches no other plug-in,
 and only the first picture of a multi-picture JPEG is read."""
-
-ORIENTED_BY_EXIF: Final = frozenset({"jpeg", "png", "webp"})
 
 MAX_SIDE: Final = 1_000_000
 """Limit on width and height: a decoder takes time for each row, even if the row has one pixel."""
@@ -96,7 +95,8 @@ def open_header(source: BinaryIO, max_pixels: int | None) -> tuple[str, ImageFil
 
     The image keeps reading from *source*. Raises the errors of ``read_header``.
     """
-    name, image = read_header(source, max_pixels, OPENERS)
+    openers = OPENERS | LEGACY_OPENERS if is_legacy() else OPENERS
+    name, image = read_header(source, max_pixels, openers)
     if isinstance(cast("object", image.fp), LimitedReads):
         image.fp = source  # remove the wrapper: the faster ways to decode a JPEG need a BytesIO
     return name, image
@@ -126,8 +126,10 @@ def read_header(
     with only_our_errors():
         image = readers[name](cast("IO[bytes]", limited))
     limited.release()
-    if name in ORIENTED_BY_EXIF:
-        orient_by_tags_before_damage(image)
+    if is_legacy():
+        orient_as_stored(name, image)
+    else:
+        orient_by_first_entries(name, image)
     width, height = image.size
     check_pixels(width, height, max_pixels)
     if max(width, height) > MAX_SIDE:

@@ -1,7 +1,7 @@
 """Correct a TIFF whose palette has 8-bit values in its 16-bit fields, as some scanners write it.
 
-Pillow shows such a file as black. libtiff assumes 8 bits if no value exceeds 255. The decoder must
-not do the same for every file, because that would reveal stored photos; see ``WIDENED_PALETTE``.
+Pillow shows such a file as black. libtiff assumes 8 bits if no value exceeds 255. The file itself
+is corrected, so that a stage with a decoder of its own checks the colours that renditions show.
 """
 
 import io
@@ -15,9 +15,10 @@ from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.imaging.decode.headers.tiff import KEPT, Directories
 
 MAX_NARROW_VALUE: Final = 255
+TIFF_BYTE_ORDERS: Final = (b"II", b"MM")
 
 
-def has_narrow_palette(image: Image.Image) -> bool:
+def _has_narrow_palette(image: Image.Image) -> bool:
     """Return whether *image*, of which only the header is needed, is such a TIFF."""
     if not isinstance(image, TiffImageFile) or image.mode not in {"P", "PA"}:
         return False
@@ -27,7 +28,7 @@ def has_narrow_palette(image: Image.Image) -> bool:
 
 def with_wide_palette(data: bytes) -> bytes:
     """Return the file *data* with a correct palette; raise the errors of ``reopened``."""
-    if not has_narrow_palette(reopened(data)):
+    if not data.startswith(TIFF_BYTE_ORDERS) or not _has_narrow_palette(reopened(data)):
         return data
     directories = Directories(FileBytes(io.BytesIO(data)), KEPT)
     tags = directories.main_page()

@@ -15,7 +15,6 @@ from photo_pipeline.imaging.decode.headers.jpeg_xl import read_jpeg_xl
 from photo_pipeline.imaging.decode.headers.png import read_png
 from photo_pipeline.imaging.decode.headers.tiff import read_tiff
 from photo_pipeline.imaging.decode.headers.webp import read_webp
-from photo_pipeline.imaging.decode.narrow_palette import has_narrow_palette
 from photo_pipeline.imaging.decode.orientation import orientation
 from photo_pipeline.imaging.decode.pixel_shape import displayed_size
 from photo_pipeline.imaging.decode.readers.bmp import Bmp
@@ -48,7 +47,6 @@ class Probe:
     width: int
     height: int
     orientation: int
-    has_narrow_palette: bool = False
 
 
 def probe(source: BinaryIO, max_pixels: int, refused: Collection[str] = ()) -> Probe:
@@ -62,11 +60,4 @@ def probe(source: BinaryIO, max_pixels: int, refused: Collection[str] = ()) -> P
     turn = orientation(image)
     width, height = displayed_size(image, turn)
     media_type = FORMATS[name].content_type
-    return Probe(
-        format=name,
-        content_type=media_type,
-        width=width,
-        height=height,
-        orientation=turn,
-        has_narrow_palette=has_narrow_palette(image),
-    )
+    return Probe(format=name, content_type=media_type, width=width, height=height, orientation=turn)

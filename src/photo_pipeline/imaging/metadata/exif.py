@@ -4,7 +4,7 @@ import io
 import struct
 import warnings
 from collections.abc import Iterator, Mapping
-from typing import IO, Any, Final, Literal
+from typing import IO, Any, BinaryIO, Final, Literal
 
 from PIL.ExifTags import IFD, Base
 from PIL.TiffImagePlugin import SUBIFD, IFDRational, ImageFileDirectory_v2
@@ -140,13 +140,15 @@ def exif_items(data: bytes, *, is_file: bool = False) -> list[Item | Block]:
 
 
 def _read(data: bytes, *, is_file: bool) -> Iterator[Item | Block]:
-    main = _load(io.BytesIO(data))
+    # Pillow calls ``getbuffer`` on a bare BytesIO, which copies the whole file.
+    file = io.BufferedReader(io.BytesIO(data))
+    main = _load(file)
     previews: list[Directory] = []
     # Skip leading previews, except in a DNG (with SubIFDs), whose first page has the metadata.
     skips_previews = is_file and SUBIFD not in main
     while skips_previews and main.next and is_reduced(main) and len(previews) < MAX_PREVIEWS:
         previews.append(main)
-        main = _load(io.BytesIO(data), main.next)
+        main = _load(file, main.next)
     # Use the raw bytes: some programs write IPTC as integers, of which Pillow decodes only one.
     raw = main.raw
     digest = read_digest(raw.get(IMAGE_RESOURCES, b""))
@@ -158,12 +160,12 @@ def _read(data: bytes, *, is_file: bool) -> Iterator[Item | Block]:
     if main.next not in {0, main.offset}:  # another directory follows
         yield Item(Group.FURTHER_PICTURES if is_file else Group.THUMBNAIL)
     if IFD.Exif in main:
-        yield from _tags(_load(io.BytesIO(data), main[IFD.Exif]))
+        yield from _tags(_load(file, main[IFD.Exif]))
     if IFD.GPSInfo in main:
-        yield from (Item(Group.GPS) for _ in _load(io.BytesIO(data), main[IFD.GPSInfo]))
+        yield from (Item(Group.GPS) for _ in _load(file, main[IFD.GPSInfo]))
 
 
-def _load(file: io.BytesIO, offset: int | None = None) -> Directory:
+def _load(file: BinaryIO, offset: int | None = None) -> Directory:
     file.seek(0)
     # The header has 8 bytes, or 16 in a BigTIFF. It points to the first directory.
     head = file.read(8)
@@ -178,7 +180,7 @@ def _load(file: io.BytesIO, offset: int | None = None) -> Directory:
     return directory
 
 
-def _count(file: io.BytesIO, start: int) -> int:
+def _count(file: BinaryIO, start: int) -> int:
     """Return how many tags the directory at *start* claims to have."""
     file.seek(0)
     head = file.read(4)

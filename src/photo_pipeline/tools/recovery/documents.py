@@ -13,6 +13,7 @@ from typing import Final
 from photo_pipeline.domain.names import DEFAULT_PRESET
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import added_restrictions
 from photo_pipeline.domain.removal.blocklist import Likeness
@@ -138,7 +139,8 @@ class DocumentRecovery:
         self, photo_id: str, key: str, record: UploadRecord | None, chosen: _ChosenPreset
     ) -> Photo:
         takedowns = self.takedowns
-        original = await read_original(key, takedowns.blobs, takedowns.max_pixels)
+        version = record.decoder_version if record else DecoderVersion.FIRST
+        original = await read_original(key, version, takedowns.blobs, takedowns.max_pixels)
         label = await takedowns.stores.blocklist.label_of(
             Likeness(original.sha256), ignore=photo_id
         )

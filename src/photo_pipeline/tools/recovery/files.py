@@ -8,6 +8,7 @@ from dataclasses import asdict, dataclass, field
 
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import DETECT, OriginalFile, Photo, utc_now
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.removal.trash import as_if_restored, change_in_trash
 from photo_pipeline.domain.runs.editing import (
     held_as_uncovered,
@@ -19,6 +20,7 @@ from photo_pipeline.domain.runs.editing import (
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingBlobError
+from photo_pipeline.imaging.decode.legacy import decoding_as
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.storage.blobs import (
     SHARDS,
@@ -164,14 +166,18 @@ async def copy_blob(
     return True
 
 
-async def read_original(key: str, blobs: Blobs, max_pixels: int) -> OriginalFile:
+async def read_original(
+    key: str, version: DecoderVersion, blobs: Blobs, max_pixels: int
+) -> OriginalFile:
     """Describe a stored original; raise MissingBlobError or a BadInputError."""
-    with await blobs.open(key) as file:
+    with await blobs.open(key) as file, decoding_as(version):
         digest = await asyncio.to_thread(hashlib.file_digest, file, "sha256")  # type: ignore[arg-type]
         facts = {"bytes": file.tell(), "sha256": digest.hexdigest()}
         probed = await asyncio.to_thread(probe, file, max_pixels)
     _, _, filename = key.rpartition("/")
-    return OriginalFile(original=key, filename=filename, **facts, **asdict(probed))
+    return OriginalFile(
+        original=key, filename=filename, decoder_version=version, **facts, **asdict(probed)
+    )
 
 
 async def deleted_with_files(photos: Photos, blobs: Blobs) -> AsyncIterator[Photo]:

@@ -37,12 +37,12 @@ class ReplacementFiles:
             for source in await self.archive.keys_under(archived_originals(photo, subfolder)):
                 target = f"{folder}/{PurePosixPath(source).name}"
                 await copy_blob(self.archive, source, blobs, target, sha256=None)
-        return await self._read_file(folder)
+        return await self._read_file(photo, replacement)
 
     async def files_before(self, photo: Photo, last: Takedown) -> list[OriginalFile]:
         """Return the stored files of the replacements between the backup and the *last* one."""
         earlier = [each for each in await self._lacking(photo) if each.at < last.at]
-        files = [await self._read_file(_folder(photo, each)) for each in earlier]
+        files = [await self._read_file(photo, each) for each in earlier]
         return [file for file in files if file is not None]
 
     async def history_without_lost_files(self, photo: Photo) -> list[Takedown]:
@@ -63,11 +63,12 @@ class ReplacementFiles:
         records.sort(key=lambda record: record.at)
         return [await with_details(each, self.missing.blobs) for each in records]
 
-    async def _read_file(self, folder: str) -> OriginalFile | None:
+    async def _read_file(self, photo: Photo, replacement: Takedown) -> OriginalFile | None:
         blobs = self.missing.blobs
-        for key in await blobs.keys_under(folder):
+        version = replacement.details.decoder_version
+        for key in await blobs.keys_under(_folder(photo, replacement)):
             with suppress(BadInputError):
-                return await read_original(key, blobs, self.max_pixels)
+                return await read_original(key, version, blobs, self.max_pixels)
         return None
 
 

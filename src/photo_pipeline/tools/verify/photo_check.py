@@ -135,7 +135,7 @@ class PhotoCheck:
             if not outputs or not inputs:
                 return [], same_version
             edit = edit_of_input(photo, name, stage, stage.typed(parameters))
-            step = Step(name, parameters, edit, photo.resizing.widens_palette)
+            step = Step(name, parameters, edit, photo.decoded_as)
             receipts = await self.sandbox.check(step, inputs, outputs)
         except BlobUnavailableError:
             raise

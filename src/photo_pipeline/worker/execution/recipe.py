@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.presets.stored import review_stages
 from photo_pipeline.domain.stage import ORIGINAL, Stage
 from photo_pipeline.errors import MissingBlobError
@@ -84,8 +85,8 @@ def recipe_hash(
         recipe["ingredients"] = dict(ingredients)
     if edit := edit_of_input(photo, stage_name, stage, parsed):
         recipe["edit"] = edit
-    if photo.resizing.widens_palette:
-        recipe["widened_palette"] = True
+    if photo.decoded_as is not DecoderVersion.FIRST:
+        recipe["decoder_version"] = photo.decoded_as
     if signing := signing_recipe(photo, stage.writes(parsed), signer):
         recipe["signing"] = signing
     if (processor := platform.machine()) != "x86_64":  # ARM resamples with another library

@@ -158,9 +158,7 @@ class StageRunner:
             subject = await subject_for(stage, preset, photo, self.owners)
             parameters = stage.for_photo(preset, subject)
             edit = edit_of_input(photo, name, stage, parameters)
-            step = Step(
-                name, parameters.model_dump(mode="json"), edit, photo.resizing.widens_palette
-            )
+            step = Step(name, parameters.model_dump(mode="json"), edit, photo.decoded_as)
             input_names = stage.reads(parameters)
             planned_outputs = {picture for each in plan.values() for picture in each.writes}
             inputs_unchanged = planned_outputs.isdisjoint(input_names)
@@ -192,8 +190,7 @@ class StageRunner:
     async def _reusable(self, photo: Photo, step: Step) -> bool:
         state = photo.stages[step.stage]
         stage = self.stages[step.stage]
-        lacks_palette_fact = step.widens_palette and WIDENED_PALETTE not in state.facts
-        if state.recipe is None or lacks_palette_fact or not stage.complete(state.facts):
+        if state.recipe is None or not stage.complete(state.facts):
             return False
         if state.recipe != self._recipe(photo, step, usable(self.signer)):
             return False
@@ -222,7 +219,9 @@ class StageRunner:
         old_state = photo.stages[name]
         signer = usable(self.signer)
         recipe = self._recipe(photo, step, signer, planned.ingredients)
-        facts = {**output.recorded, **_palette_fact(photo, step)}
+        facts = dict(output.recorded)
+        if photo.resizing.widens_palette:
+            facts[WIDENED_PALETTE] = True
         photo = with_slot(photo, name, recipe=recipe, renditions=(), facts=facts)
         renditions = []
         new_files = _edit_files(photo, name)
@@ -255,13 +254,6 @@ def _require_all_checks(photo: Photo, output: Output) -> None:
         return
     if reason := verdicts.missing_check(output.facts, utc_now()):
         raise CheckNotRepeatedError(f"{reason}; the photo keeps its earlier results")
-
-
-def _palette_fact(photo: Photo, step: Step) -> dict[str, bool]:
-    """Return the fact WIDENED_PALETTE, unless an older worker has run a stage before *step*."""
-    earlier_stages = photo.pipeline[: photo.pipeline.index(step.stage)]
-    is_unbroken = all(WIDENED_PALETTE in photo.facts(name) for name in earlier_stages)
-    return {WIDENED_PALETTE: True} if step.widens_palette and is_unbroken else {}
 
 
 def _edit_files(photo: Photo, stage: str) -> dict[str, bytes]:

@@ -159,11 +159,11 @@ def _answers(
         for step in header["steps"]:
             stage = stages[step["stage"]]
             parameters = stage.typed(step["parameters"])
-            inputs = step_inputs(step, stage.reads(parameters), pictures)
-            if "outputs" in header:
-                yield encode_receipts(stage, inputs, outputs_to_check, parameters)
-                continue
-            output = stage.transform(inputs, parameters)
+            with step_inputs(step, stage.reads(parameters), pictures) as inputs:
+                if "outputs" in header:
+                    yield encode_receipts(stage, inputs, outputs_to_check, parameters)
+                    continue
+                output = stage.transform(inputs, parameters)
             pictures |= {picture.name: picture.data for picture in output.pictures}
             yield encode_output(output)
     except Exception as error:  # noqa: BLE001  # the parent handles every error

@@ -22,6 +22,7 @@ from photo_pipeline.content_credentials.reading import use_trust_list
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.detectors.inference.problems import LoadFailure
 from photo_pipeline.domain.photo import RESIZE
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.presets.stored import blurs_plates
 from photo_pipeline.domain.receipt import Receipt
 from photo_pipeline.domain.stage import ORIGINAL, Output
@@ -42,13 +43,13 @@ Input = bytes | BinaryIO
 class Step(NamedTuple):
     """A stage to run, its parameters, and the edit to apply to ``original``, as JSON values.
 
-    With ``widens_palette``, the stage gets a TIFF with an 8-bit palette in its real colours.
+    ``decoder_version`` is that of the photo, if the stage may read its original.
     """
 
     stage: str
     parameters: Mapping[str, Any]
     edit: Mapping[str, Any] | None = None
-    widens_palette: bool = False
+    decoder_version: DecoderVersion = DecoderVersion.CURRENT
 
     @property
     def needs_plate_model(self) -> bool:

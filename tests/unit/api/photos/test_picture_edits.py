@@ -310,8 +310,8 @@ async def test_credentials_name_the_edit_and_verify_accepts_it(start, tmp_path):
     async def check(step, inputs, outputs):
         stage = STAGES[step.stage]
         parameters = stage.typed(step.parameters)
-        inputs = step_inputs(step._asdict(), stage.reads(parameters), inputs)
-        return stage.check(inputs, outputs, parameters)
+        with step_inputs(step._asdict(), stage.reads(parameters), inputs) as prepared:
+            return stage.check(prepared, outputs, parameters)
 
     verify = PhotoCheck(
         blobs=service.world.blobs, stages=STAGES, sandbox=SimpleNamespace(check=check)

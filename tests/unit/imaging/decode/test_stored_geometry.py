@@ -1,17 +1,22 @@
-"""A photo keeps the size, orientation and visible parts that 0.10.0 gave it with Pillow 13.0.
+"""A stored photo keeps its size, orientation and visible parts, even where new files differ.
 
 Covers and crops are fractions of that picture, and moderators have judged it.
 """
 
 import io
 import struct
+from collections.abc import Iterator
 from typing import Any
 
+import imagecodecs
+import numpy as np
 import pytest
 from PIL import Image
 
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.imaging.decode.animation import open_frames
+from photo_pipeline.imaging.decode.legacy import decoding_as
 from photo_pipeline.imaging.decode.opening import displayed_size, open_noted, open_upright
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.imaging.metadata.exif import has_hidden_bytes
@@ -28,6 +33,12 @@ FILL_ORDER, XMP = 266, 700
 SIDEWAYS = ORIENTATION, SHORT, 1, 6
 OUTSIDE = 9999
 SIDEWAYS_XMP = b'<rdf:Description tiff:Orientation="6"/>'
+
+
+@pytest.fixture(params=[True, False], ids=["stored", "new"], autouse=True)
+def is_stored(request: pytest.FixtureRequest) -> Iterator[bool]:
+    with decoding_as(DecoderVersion.FIRST if request.param else DecoderVersion.CURRENT):
+        yield request.param
 
 
 def halves() -> Image.Image:
@@ -55,7 +66,7 @@ def size_of(data: bytes) -> tuple[int, int]:
 
 @pytest.mark.parametrize("format_", ["JPEG", "PNG", "WEBP"])
 @pytest.mark.parametrize(
-    ("exif", "size"),
+    ("exif", "stored_size"),
     [
         pytest.param(directory((MAKE, ASCII, 6, OUTSIDE), SIDEWAYS), WIDE, id="after-an-offset"),
         pytest.param(directory((MAKE, ASCII, OUTSIDE, 8), SIDEWAYS), TALL, id="after-a-length"),
@@ -63,13 +74,16 @@ def size_of(data: bytes) -> tuple[int, int]:
         pytest.param(directory(SIDEWAYS, count=9), TALL, id="in-a-short-directory"),
     ],
 )
-def test_damaged_exif_keeps_its_orientation(format_: str, exif: bytes, size: Any) -> None:
-    assert size_of(with_exif(format_, exif)) == size
+def test_orientation_in_damaged_exif(
+    format_: str, exif: bytes, stored_size: Any, is_stored: bool
+) -> None:
+    assert size_of(with_exif(format_, exif)) == (stored_size if is_stored else TALL)
 
 
-def test_cover_stays_in_place_with_damaged_exif() -> None:
+def test_cover_stays_in_place_with_damaged_exif(is_stored: bool) -> None:
     data = with_exif("PNG", directory((MAKE, ASCII, 6, OUTSIDE), SIDEWAYS))
-    covered = open_noted(data, edit=PhotoEdit(cover=[(0, 0, 0.5, 1)])).image
+    red_half = (0, 0, 0.5, 1) if is_stored else (0, 0, 1, 0.5)
+    covered = open_noted(data, edit=PhotoEdit(cover=[red_half])).image
     colours = {colour for _, colour in covered.getcolors()}
     assert RED not in colours
     assert BLUE in colours
@@ -87,8 +101,8 @@ def test_value_outside_the_exif_hides_no_other_tag() -> None:
     assert has_hidden_bytes(exif)
 
 
-def test_xmp_does_not_rotate_a_jpeg_2000() -> None:
-    assert size_of(save(halves(), "JPEG2000", xmp=SIDEWAYS_XMP)) == WIDE
+def test_xmp_rotates_only_a_new_jpeg_2000(is_stored: bool) -> None:
+    assert size_of(save(halves(), "JPEG2000", xmp=SIDEWAYS_XMP)) == (WIDE if is_stored else TALL)
 
 
 def test_xmp_rotates_a_tiff_once() -> None:
@@ -109,7 +123,9 @@ def test_tiff_with_reversed_bits_is_read() -> None:
 
 
 @pytest.mark.parametrize("alpha_kind", [1, 2], ids=["premultiplied", "straight"])
-def test_grey_tiff_with_an_alpha_plane_stays_invisible(alpha_kind: int) -> None:
+def test_only_a_stored_grey_tiff_with_an_alpha_plane_is_invisible(
+    alpha_kind: int, is_stored: bool
+) -> None:
     pixels_at = len(directory(*[SIDEWAYS] * 10))
     data = directory(
         *((256, SHORT, 1, 2), (257, SHORT, 1, 1), (258, SHORT, 2, 0x8_0008), (262, SHORT, 1, 1)),
@@ -118,7 +134,45 @@ def test_grey_tiff_with_an_alpha_plane_stays_invisible(alpha_kind: int) -> None:
         *((284, SHORT, 1, 2), (338, SHORT, 1, alpha_kind)),
     )
     image = open_upright(data + bytes([30, 120, 255, 255]))
-    assert image.getchannel("A").getextrema() == (0, 0)
+    if is_stored:
+        assert image.getchannel("A").getextrema() == (0, 0)
+    else:
+        assert image.tobytes() == bytes([30] * 3 + [120] * 3)
+
+
+@pytest.mark.parametrize("planar", [False, True])
+@pytest.mark.parametrize("byte_order", ["<", ">"])
+@pytest.mark.parametrize(
+    ("extra", "pixel"),
+    [(0, (40, 40, 40)), (1, (80, 80, 80, 127)), (2, (40, 40, 40, 127))],
+    ids=["unspecified", "premultiplied", "straight"],
+)
+def test_sixteen_bit_grey_tiff_with_a_second_channel(
+    planar: bool, byte_order: str, extra: int, pixel: tuple[int, ...]
+) -> None:
+    values = np.full((32, 48, 2), (40 * 257, 127 * 257), np.uint16)
+    data = imagecodecs.tiff_encode(
+        values.transpose(2, 0, 1).copy() if planar else values,
+        photometric="minisblack",
+        planarconfig="separate" if planar else "contig",
+        extrasample=extra,
+        byteorder=byte_order,
+        compression="lzw",
+    )
+    assert size_of(data) == WIDE
+    assert open_upright(bytes(data)).getcolors() == [(48 * 32, pixel)]
+
+
+def test_sixteen_bit_grey_tiff_with_alpha_is_rotated() -> None:
+    pixels_at = len(directory(*[SIDEWAYS] * 10))
+    data = directory(
+        *((256, SHORT, 1, 2), (257, SHORT, 1, 1), (258, SHORT, 2, 0x10_0010), (262, SHORT, 1, 1)),
+        *((273, SHORT, 1, pixels_at), SIDEWAYS, (277, SHORT, 1, 2), (278, SHORT, 1, 1)),
+        *((279, SHORT, 1, 8), (338, SHORT, 1, 2)),
+    )
+    data += struct.pack("<4H", 30 * 257, 65_535, 120 * 257, 65_535)
+    assert size_of(data) == (1, 2)
+    assert open_upright(data).tobytes() == bytes([30] * 3 + [120] * 3)
 
 
 def test_gif_frame_beyond_the_canvas_leaves_the_still_picture_its_size() -> None:
@@ -128,3 +182,15 @@ def test_gif_frame_beyond_the_canvas_leaves_the_still_picture_its_size() -> None
     data = plain.removesuffix(b";") + shifted_frame
     assert size_of(data) == WIDE
     assert [frame.getcolors() for frame in open_frames(data, WIDE).images] == [[(1536, RED)]] * 2
+
+
+def test_new_gif_frame_is_cut_to_the_canvas(is_stored: bool) -> None:
+    second = io.BytesIO()
+    options = {"append_images": [halves().transpose(Image.Transpose.FLIP_LEFT_RIGHT)]}
+    Image.new("RGB", WIDE, "lime").save(second, "GIF", save_all=True, **options)
+    animation = second.getvalue()
+    frame_at = animation.rindex(b",\0\0\0\0")
+    data = animation[:frame_at] + b"," + struct.pack("<HH", 24, 16) + animation[frame_at + 5 :]
+    still = open_upright(data)
+    assert still.size == ((72, 48) if is_stored else WIDE)
+    assert still.getpixel((30, 20))[:3] == BLUE

@@ -38,10 +38,10 @@ from photo_pipeline.api.uploading.form import (
 from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.changes import Change
-from photo_pipeline.domain.photo import Candidate, Photo
+from photo_pipeline.domain.photo import Candidate, Photo, StageSlot
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.runs import replacing, reprocessing
 from photo_pipeline.domain.runs.editing import loses_cover
-from photo_pipeline.domain.runs.new_photo import first_slots
 from photo_pipeline.storage.blobs import replacement_key
 from photo_pipeline.workflows.takedowns import record_text_names
 
@@ -124,11 +124,12 @@ async def _receive(
         sha256=file.written.sha256,
         width=file.probed.width,
         height=file.probed.height,
+        decoder_version=DecoderVersion.CURRENT,
         fixed_texts=file.form.texts,
         keep_texts=form.keep_texts,
         preset=file.preset,
         pipeline=pipeline,
-        stages=first_slots(pipeline, has_narrow_palette=file.probed.has_narrow_palette),
+        stages={name: StageSlot() for name in pipeline},
     )
 
 

@@ -8,7 +8,6 @@ from PIL.GifImagePlugin import GifImageFile
 from photo_pipeline.errors import UnreadableImageError
 
 CLEAR, PREVIOUS = 2, 3  # Disposal methods: clear a frame, or return to what was there before it.
-OPAQUE: Final = 255
 MAX_SUB_BLOCKS: Final = 2_000_000
 """Limits the time that Pillow spends on reading. One pass over 100 MB reads 400,000 sub-blocks."""
 MAX_FRAMES: Final = 1_000
@@ -37,25 +36,18 @@ class Gif(GifImageFile):
         width, height = self.size
         super()._seek(frame, update_image)
         if frame > 0 and self.size != (width, height):
-            self._fill_beyond(width, height)
+            self._handle_overflow(width, height)
         restores_empty_canvas = frame == 0 and self.disposal_method == PREVIOUS
         leaves_transparency = self.disposal_method == CLEAR or restores_empty_canvas
         if update_image and self.dispose_extent and leaves_transparency:
             left, top, right, bottom = self.dispose_extent
             self.dispose = Image.new("RGBA", (right - left, bottom - top)).im
 
-    def _fill_beyond(self, width: int, height: int) -> None:
-        """Give the area by which an opaque frame has enlarged the canvas the frame's first colour.
-
-        Stored photos were decoded so. A transparent area could make this frame their still picture,
-        which would then have another size.
-        """
-        if self._frame_transparency is not None:
-            return
-        palette = self._frame_palette.palette if self._frame_palette else bytes(3)
-        colour = (*palette[:3], OPAQUE)
-        self.im.paste(colour, (width, 0, *self.size))
-        self.im.paste(colour, (0, height, *self.size))
+    def _handle_overflow(self, width: int, height: int) -> None:
+        """Cut a frame to the canvas of *width* x *height*, which Pillow has enlarged for it."""
+        self.load()
+        self.im = self.im.crop((0, 0, width, height))
+        self._size = width, height
 
     def load_end(self) -> None:
         """Composite the first frame on a transparent canvas; Pillow draws later frames onto it."""

@@ -20,7 +20,6 @@ def open_jpeg2000(source: IO[bytes]) -> Jpeg2KImageFile:
     them wrongly: white becomes black, and opaque pixels become transparent.
     """
     image = Jpeg2KImageFile(source)
-    image.info.pop("xmp", None)  # its orientation would turn photos that are stored already
     source.seek(0)
     head = source.read(HEAD_BYTES)
     if image.mode != "I;16" and _depth(head) > MAX_COLOUR_BITS:

@@ -1,6 +1,7 @@
 """Read a TIFF: strips or tiles, compressed or not, also in CMYK, 16 bits, or grey floats."""
 
 from collections.abc import Mapping
+from importlib import import_module
 from typing import IO, Any, Final
 
 from PIL import TiffImagePlugin
@@ -10,7 +11,6 @@ from PIL.TiffImagePlugin import (
     COMPRESSION_INFO,
     OPEN_INFO,
     PHOTOMETRIC_INTERPRETATION,
-    PLANAR_CONFIGURATION,
     SAMPLEFORMAT,
     SAMPLESPERPIXEL,
     SUBIFD,
@@ -22,9 +22,13 @@ from photo_pipeline.errors import UnsupportedFormatError
 from photo_pipeline.imaging.containers.tiff import MAX_PREVIEWS, is_reduced
 
 WHITE_IS_ZERO: Final = 0
+BLACK_IS_ZERO: Final = 1
 PALETTE: Final = 3
 PLANAR: Final = 2  # a planar configuration: one plane for each channel
 FLOAT: Final = 3  # a sample format
+DEEP_BITS: Final = 16
+DEEP_GREY_MODES: Final = {0: "L", 1: "La", 2: "LA"}
+"""The mode of 16-bit grey with a second channel: unspecified, premultiplied alpha, or alpha."""
 DNG_VERSION: Final = 0xC612
 SENSOR_DATA: Final = frozenset({32803, 34892})
 """Photometric interpretations of raw files: colour filter array, and linear raw (DNG 1.7)."""
@@ -38,8 +42,8 @@ TiffImagePlugin.READ_LIBTIFF = True
 COMPRESSION_INFO.pop(50001, None)
 
 
-def _accept_reversed_bits() -> None:
-    """Add the greys and palettes with fill order 2 that Pillow's table lacks. libtiff reads them.
+def _add_missing_modes() -> None:
+    """Add what Pillow's table lacks: some kinds with fill order 2, and DEEP_GREY_MODES.
 
     A key is byte order, interpretation, sample format, fill order, bits, and extra samples.
     """
@@ -47,9 +51,11 @@ def _accept_reversed_bits() -> None:
         for interpretation, bits in ((WHITE_IS_ZERO, 8), (PALETTE, 1), (PALETTE, 2), (PALETTE, 4)):
             modes = OPEN_INFO[order, interpretation, (1,), 1, (bits,), ()]
             OPEN_INFO[order, interpretation, (1,), 2, (bits,), ()] = modes
+        for extra, mode in DEEP_GREY_MODES.items():
+            OPEN_INFO[order, BLACK_IS_ZERO, (1,), 1, (16, 16), (extra,)] = mode, mode
 
 
-_accept_reversed_bits()
+_add_missing_modes()
 
 
 class Tiff(TiffImageFile):
@@ -60,15 +66,6 @@ class Tiff(TiffImageFile):
             super()._setup()
         except (SyntaxError, KeyError) as exc:  # no entry in one of the plug-in's tables
             raise UnsupportedFormatError(_why_unsupported(self.tag_v2)) from exc
-
-    def load_end(self) -> None:
-        """Hide a grey picture whose alpha is a plane of its own, so that no stored one appears.
-
-        Pillow 13.0 left such an alpha at zero, so moderators have judged an invisible picture.
-        """
-        super().load_end()
-        if self.mode in {"LA", "La", "PA"} and self.tag_v2.get(PLANAR_CONFIGURATION) == PLANAR:
-            self.putalpha(0)
 
 
 def _why_unsupported(tags: Mapping[int, Any]) -> str:
@@ -87,13 +84,13 @@ def _why_unsupported(tags: Mapping[int, Any]) -> str:
     return f"TIFF with {tags.get(SAMPLESPERPIXEL, 1)} x {bits} bits a pixel is not supported."
 
 
-def open_tiff(source: IO[bytes]) -> TiffImageFile:
+def open_tiff(source: IO[bytes], plugin: type[Tiff] = Tiff) -> TiffImageFile:
     """Open a TIFF, and skip its leading previews.
 
     Raises UnsupportedFormatError if the first page is the preview of a picture in a SubIFD, as in
     most camera raw files.
     """
-    image = Tiff(source)
+    image = plugin(source)
     if is_reduced(image.tag_v2) and SUBIFD in image.tag_v2:
         raise UnsupportedFormatError(RAW_MESSAGE)
     try:
@@ -102,6 +99,18 @@ def open_tiff(source: IO[bytes]) -> TiffImageFile:
     except EOFError:  # it has nothing but previews
         image.seek(0)
     return image
+
+
+def open_any_tiff(source: IO[bytes], plugin: type[Tiff] = Tiff) -> TiffImageFile:
+    """Open a TIFF like ``open_tiff``, with a plug-in that can decode its pixels."""
+    image = open_tiff(source, plugin)
+    bits, *_ = image.tag_v2.get(BITSPERSAMPLE, (1,))
+    if bits != DEEP_BITS or image.mode not in DEEP_GREY_MODES.values():
+        return image
+    # Imported here, so that the API, which reads only headers, does not load NumPy.
+    deep_grey = import_module("photo_pipeline.imaging.decode.readers.deep_grey_tiff")
+    source.seek(0)
+    return open_tiff(source, deep_grey.DeepGreyTiff)
 
 
 def is_negative(image: object) -> bool:

@@ -32,7 +32,7 @@ async def hashing() -> AsyncIterator[HashPicture]:
     preset = make_presets({}, stages).named("default")
     detect = {**preset.stages[DETECT], "detectors": ()}  # the hash needs no model
     steps = [
-        Step(name, stages[name].typed(parameters).model_dump(mode="json"), widens_palette=True)
+        Step(name, stages[name].typed(parameters).model_dump(mode="json"))
         for name, parameters in ((RESIZE, preset.stages[RESIZE]), (DETECT, detect))
     ]
     async with sandbox(_STAGES, WorkSettings(understanding="off")) as children:

@@ -1,4 +1,4 @@
-"""A new scan with an 8-bit palette gets its colours, but none that was judged while black."""
+"""A new file decodes right, and a stored one keeps the picture that was judged and edited."""
 
 import io
 import struct
@@ -15,15 +15,19 @@ from PIL import Image
 from PIL.TiffImagePlugin import COLORMAP
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.facts.resize import ResizeFacts
+from photo_pipeline.api.uploading import acceptance
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage
+from photo_pipeline.domain.runs.new_photo import new_photo
+from photo_pipeline.domain.stage import ORIGINAL, WIDENED_PALETTE, Output, Parameters, Stage
 from photo_pipeline.imaging.decode.narrow_palette import with_wide_palette
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.stages import detect, resize
+from photo_pipeline.worker.execution.stage_runner import with_slot
+from released.pictures import grey_tiff_with_alpha_plane, turned_files
 from support.api import SETTINGS, Client, api_over
 from support.pictures import save
 from support.pipeline import World
@@ -43,14 +47,21 @@ def _scan(mode: str = "P", **options: Any) -> tuple[bytes, bytes]:
 _, SCAN = _scan()
 
 
-def _is_black(data: bytes) -> bool:
-    return max(open_upright(data).getpixel((0, 0))) < 10
+INVISIBLE = grey_tiff_with_alpha_plane()
+SIDEWAYS = turned_files()["damaged_exif.jpg"]
+ONCE_BLANK = pytest.mark.parametrize("file", [SCAN, INVISIBLE], ids=["palette", "alpha-plane"])
+
+
+def _is_blank(data: bytes) -> bool:
+    """Return whether the first pixel is black or invisible."""
+    *colour, alpha = open_upright(data).convert("RGBA").getpixel((0, 0))
+    return max(colour) < 10 or alpha == 0
 
 
 def _look(inputs: Mapping[str, bytes], _: Parameters) -> Output:
     """Record what a check of the original sees, and pass the photo."""
     facts = {"detectors": {"unsafe": {"status": "run"}}, "unsafe": {"score": 0, "band": "ok"}}
-    return Output(facts={**facts, "saw_black": _is_black(inputs[ORIGINAL])})
+    return Output(facts={**facts, "saw_blank": _is_blank(inputs[ORIGINAL])})
 
 
 STAGES: Mapping[str, Stage[Any]] = {
@@ -73,15 +84,21 @@ PLANS = Plans(make_presets(PRESETS, STAGES), STAGES)
 
 
 @contextmanager
-def older_workers() -> Iterator[None]:
-    """Let workers ignore the fact, as those of 0.9.0 do."""
-    with patch.object(ResizeFacts, "widens_palette", new=False):
+def stored_by_older_release(*, widens_palette: bool = False) -> Iterator[None]:
+    """Let uploads get a status document without a decoder version."""
+
+    def old_photo(**fields: Any) -> Photo:
+        photo = Photo(**new_photo(**fields).model_dump(exclude={"decoder_version"}))
+        facts = {WIDENED_PALETTE: True} if widens_palette else {}
+        return with_slot(photo, "resize", facts=facts)
+
+    with patch.object(acceptance, "new_photo", old_photo):
         yield
 
 
 @dataclass
 class Site:
-    """An API, its workers, and one scan."""
+    """An API, its workers, and one photo."""
 
     world: World
     client: Client
@@ -92,8 +109,8 @@ class Site:
         return self.world.photos._stored(self.id)
 
     @property
-    def is_black(self) -> bool:
-        return _is_black(self.world.blobs.data[self.photo.rendition("32").key])
+    def rendition(self) -> bytes:
+        return self.world.blobs.data[self.photo.rendition("32").key]
 
     async def call(self, method: str, path: str, **more: Any) -> Any:
         async with self.client.request(method, path.format(id=self.id), **more) as response:
@@ -102,20 +119,10 @@ class Site:
         await self.client.app[SERVICES].background.drain(60)
         return body
 
-    async def send(self, method: str = "POST", path: str = "/upload/") -> None:
+    async def send(self, file: bytes, method: str = "POST", path: str = "/upload/") -> None:
         form = aiohttp.FormData()
-        form.add_field("file", io.BytesIO(SCAN), filename="scan.tif")
+        form.add_field("file", io.BytesIO(file), filename="scan.tif")
         self.id = (await self.call(method, path, data=form))["id"]
-
-    async def run(self, older: tuple[str, ...] = ()) -> None:
-        """Run all stages, of which the *older* ones are on a worker of 0.9.0."""
-        for stage in STAGES:
-            body = self.world.publisher.queues[stage].popleft()
-            if stage in older:
-                with older_workers():
-                    await self.world.deliver(stage, body)
-            else:
-                await self.world.deliver(stage, body)
 
     async def change_in_every_way(self) -> AsyncIterator[None]:
         """Yield after each kind of run that decodes the same original again."""
@@ -130,9 +137,9 @@ class Site:
             await self.world.run()
             yield
 
-    def assert_judged_in_colour(self) -> None:
-        assert not self.is_black
-        assert [self.photo.facts(name)["saw_black"] for name in ("vision", "detect")] == [False] * 2
+    def assert_all_see(self, *, blank: bool) -> None:
+        assert _is_blank(self.rendition) is blank
+        assert [self.photo.facts(name)["saw_blank"] for name in ("vision", "detect")] == [blank] * 2
 
 
 @pytest.fixture
@@ -148,63 +155,84 @@ async def site() -> AsyncIterator[Site]:
 )
 def test_only_a_narrow_palette_is_widened(mode: str, options: dict[str, Any]) -> None:
     correct, narrow = _scan(mode, **options)
-    assert _is_black(narrow)
+    assert _is_blank(narrow)
     assert open_upright(with_wide_palette(narrow)).getpixel((0, 0)) == PAPER
     assert with_wide_palette(correct) == correct
 
 
+@ONCE_BLANK
 @pytest.mark.parametrize("fused", [False, True])
-async def test_new_scan_has_its_colours_in_every_run(site: Site, *, fused: bool) -> None:
+async def test_new_file_shows_its_picture_in_every_run(
+    site: Site, file: bytes, *, fused: bool
+) -> None:
     site.world.fused = fused
-    await site.send()
+    await site.send(file)
     await site.world.run()
-    site.assert_judged_in_colour()
+    site.assert_all_see(blank=False)
     async for _ in site.change_in_every_way():
-        site.assert_judged_in_colour()
+        site.assert_all_see(blank=False)
         assert site.photo.public
-    assert site.world.blobs.data[site.photo.original] == SCAN
+    assert site.world.blobs.data[site.photo.original] == file
 
 
-@pytest.mark.parametrize("older", [tuple(STAGES), ("resize",)])
-async def test_scan_that_was_judged_while_black_stays_black(
-    site: Site, older: tuple[str, ...]
+@pytest.mark.parametrize(
+    ("file", "widens_palette", "blank"),
+    [(SCAN, False, True), (SCAN, True, False), (INVISIBLE, False, True), (INVISIBLE, True, True)],
+    ids=["black", "widened", "invisible", "widened-and-invisible"],
+)
+async def test_stored_file_keeps_the_picture_that_was_judged(
+    site: Site, file: bytes, *, widens_palette: bool, blank: bool
 ) -> None:
-    await site.send()
-    await site.run(older)
+    with stored_by_older_release(widens_palette=widens_palette):
+        await site.send(file)
+    await site.world.run()
     async for _ in site.change_in_every_way():
-        assert site.is_black
+        assert _is_blank(site.rendition) is blank
         assert site.photo.public
 
 
-@pytest.mark.parametrize("older", ["vision", "detect"])
-async def test_colours_are_withheld_until_every_check_has_seen_them(site: Site, older: str) -> None:
-    await site.send()
-    await site.run((older,))
-    assert not site.is_black
-    refusal = await site.client.get(f"/photos/{site.id}/32")
-    assert (await refusal.json())["code"] == "withheld"
-    assert (await site.call("GET", "/status/{id}"))["placeholder"] is None
+async def test_only_a_stored_file_stays_sideways(site: Site) -> None:
+    await site.send(SIDEWAYS)
+    await site.world.run()
+    assert open_upright(site.rendition).size == (21, 32)
 
-    await site.call("POST", "/photos/{id}/reprocess", json={})
-    assert not site.photo.public
-    await site.run()
-    site.assert_judged_in_colour()
+    with stored_by_older_release():
+        await site.send(SIDEWAYS)
+    await site.world.run()
+    async for _ in site.change_in_every_way():
+        assert open_upright(site.rendition).size == (32, 21)
+
+
+async def test_colours_that_detection_has_not_seen_are_withheld(site: Site) -> None:
+    with stored_by_older_release(widens_palette=True):
+        await site.send(SCAN)
+    await site.world.run()
+    facts = dict(site.photo.facts("detect"))
+    del facts[WIDENED_PALETTE]
+
     assert site.photo.public
+    assert not with_slot(site.photo, "detect", facts=facts).public
 
 
+@ONCE_BLANK
 @pytest.mark.parametrize("is_interrupted", [False, True])
-async def test_replacement_brings_the_colours_and_ends_the_approval(
-    site: Site, *, is_interrupted: bool
+async def test_replacement_brings_the_picture_and_ends_the_approval(
+    site: Site, file: bytes, *, is_interrupted: bool
 ) -> None:
-    await site.send()
-    await site.run(tuple(STAGES))
+    with stored_by_older_release():
+        await site.send(file)
+    await site.world.run()
     await site.call("POST", "/review/{id}", json={"verdict": "approve", "by": "moderator"})
+    site.assert_all_see(blank=True)
+    approved_key = site.photo.rendition("32").key
 
-    await site.send("PUT", "/photos/{id}/original")
+    await site.send(file, "PUT", "/photos/{id}/original")
     if is_interrupted:
         await site.call("DELETE", "/photos/{id}")
         await site.call("POST", "/photos/{id}/restore")
     await site.world.run()
 
-    site.assert_judged_in_colour()
+    site.assert_all_see(blank=False)
+    assert site.photo.decoded_as is DecoderVersion.CURRENT
+    assert site.photo.rendition("32").key != approved_key
     assert (site.photo.moderation.verdict, site.photo.public) == (Verdict.REVIEW, False)
