@@ -45,13 +45,14 @@ CASES: Final = ("rendition", "304", "size", "signed", "gated", "list", "pages", 
 """``list`` repeats one page, and ``pages`` lists more photos than the API keeps summaries of.
 ``pages`` also measures a second API, which gets an owner's token. Both cases also measure APIs that
 are asked for ``public=true`` and for ``view=visitor``. The last two cases add photos to the
-database."""
+database. ``signed`` also measures the same pictures with the URLs of a guest's share."""
 
 COMPARED: Final = (
     ("ours", "before"),
     ("token", "before"),
     ("public", "ours"),
     ("visitor", "public"),
+    ("guest", "ours"),
 )
 VIEWS: Final = {"public": "&public=true", "visitor": "&view=visitor"}
 
@@ -122,10 +123,24 @@ class Library:
         async with self.http.post(f"{api.url}/tokens", json=body, raise_for_status=True) as created:
             return str((await created.json())["token"])
 
+    async def guest_views(self, api: Role) -> list[View]:
+        """Share the photos of the preset ``signed``, and return the requests of a guest."""
+        shoot = {"owner": OWNER, "folder": "shoot"}
+        await self.database["photos"].update_many({"preset.name": "signed"}, {"$set": shoot})
+        body = shoot | {"view": "guest"}
+        async with self.http.post(f"{api.url}/shares", json=body, raise_for_status=True) as created:
+            token = (await created.json())["token"]
+        async with self.http.get(f"{api.url}/photos?token={token}", raise_for_status=True) as page:
+            photos = (await page.json())["items"]
+        assert len(photos) == PHOTOS
+        return [self._view(photo, api) for photo in photos]
+
     async def _rendition(self, photo_id: str, api: Role) -> View:
-        document = await outcome(api, photo_id, self.http)
+        return self._view(await outcome(api, photo_id, self.http), api)
+
+    def _view(self, document: Document, api: Role) -> View:
         (url,) = (each["url"] for each in document["renditions"] if each["name"] == RENDITION)
-        return View(f"{api.url}{url}", self._file(photo_id).read_bytes())
+        return View(f"{api.url}{url}", self._file(document["id"]).read_bytes())
 
     def _file(self, photo_id: str) -> Path:
         (path,) = self.storage.glob(f"renditions/**/{photo_id}/*/{RENDITION}.jpg")
@@ -255,6 +270,9 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
                 name: Load([api.process.pid], views[case, name], [servers.mongod.pid])
                 for name, api in apis.items()
             }
+            if case == "signed":
+                guest_views = await library.guest_views(apis["ours"])
+                loads["guest"] = Load([apis["ours"].process.pid], guest_views, [servers.mongod.pid])
             for name, terms in VIEWS.items() if case in ("list", "pages") else ():
                 other = await enter(running("api", space, http))  # as for the token below
                 pages = await library.pages(other, len(views[case, "ours"]), terms=terms)

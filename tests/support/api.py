@@ -139,7 +139,7 @@ def api_over(
                 photos=world.photos,
                 owners=world.owners,
                 tokens=world.tokens,
-                shares=world.shares or _stub(MongoShares),
+                shares=world.shares or _stub(MongoShares, find_all={}),
                 deliveries=FakeDeliveries(),
                 idempotency=keys or FakeIdempotencyKeys(world.injector),
                 sessions=FakeSessions(),

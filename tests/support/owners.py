@@ -1,4 +1,4 @@
-"""Call a running API with a key, an owner's token or a session."""
+"""Call a running API with a key, a token or a session."""
 
 import io
 from dataclasses import dataclass, replace
@@ -66,6 +66,12 @@ class Caller:
         """Return a caller with a new token, by default with all scopes."""
         body = {"owner": owner, "scopes": ["upload", "read", "edit"], **fields}
         return replace(self, secret=(await self.json("/tokens", "POST", 201, json=body))["token"])
+
+    async def share(self, owner: str, folder: str, **fields: Any) -> tuple[str, Self]:
+        """Return the id of a new share, and a caller with its token."""
+        body = {"owner": owner, "folder": folder, **fields}
+        share = await self.json("/shares", "POST", 201, json=body)
+        return share["id"], replace(self, secret=share["token"])
 
     async def session(self) -> Self:
         """Return a caller with a new session."""

@@ -318,7 +318,10 @@ def _plans() -> Plans:
 
 
 @asynccontextmanager
-async def restricted_site(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[RestrictedSite]:
+async def restricted_site(
+    monkeypatch: pytest.MonkeyPatch, **more: Any
+) -> AsyncIterator[RestrictedSite]:
+    """Yield a new site; *more* goes to ``api_over``."""
     monkeypatch.setattr(Detector, "loaded", lambda _: Loaded(None, None))
     monkeypatch.setattr(Detector, "detect", _detect)
     for detector in PROBLEMS:
@@ -327,7 +330,8 @@ async def restricted_site(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Rest
     world = World(mongodb=True, fused=True, stages=STAGES)
     world.executor = _RememberingExecutor(STAGES)
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
-    app = api_over(world, access=access, settings=read_settings(SETTINGS), plans=plans)
+    options = {"access": access, "settings": read_settings(SETTINGS), "plans": plans}
+    app = api_over(world, **(options | more))
     stores = replace(app[SERVICES].all_stores, erasures=MongoErasures(world.photos.database))
     app[SERVICES] = replace(app[SERVICES], all_stores=stores, has_archive=_yes)
     async with (

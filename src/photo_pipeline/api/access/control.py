@@ -36,7 +36,7 @@ from photo_pipeline.api.access.proxies import TrustedProxies
 from photo_pipeline.api.access.request_log import log_actor
 from photo_pipeline.api.access.rules import PUBLIC, READ, Rule, rule_of
 from photo_pipeline.api.access.shares import (
-    SHARES,
+    READ_SHARE,
     has_issuer,
     share_caller,
     share_id_of,
@@ -196,7 +196,7 @@ async def authenticate(request: web.Request, secret: str) -> Caller:
 async def find_share(request: web.Request, share_id: str) -> Share | None:
     """Return the share, or None if it is unknown or has ended in any way."""
     access = request.app[ACCESS]
-    share = await request.app[SHARES].find(share_id)
+    share = await request.app[READ_SHARE](share_id)
     if share and access.enabled and not has_issuer(share, access.keyring):
         return None
     return share

@@ -47,8 +47,10 @@ READING_OWNERS = {"read token", "session of a read token", "token of a banned ow
 EDITING_OWNERS = {"edit token", "upload+edit token"}
 OWNERS = UPLOADING_OWNERS | READING_OWNERS | EDITING_OWNERS
 
+SHARES = {"guest's token", "token of a share for visitors"}
+
 STRANGERS = {"no key", "wrong key", "upload URL", "signed URL"}  # these get 401, and others 403
-EVERYBODY = STAFF | VISITORS | OWNERS | STRANGERS
+EVERYBODY = STAFF | VISITORS | OWNERS | SHARES | STRANGERS
 
 ADMITTED = {
     # Uploads
@@ -70,7 +72,7 @@ ADMITTED = {
     "GET /events/{id}": READERS | READING_OWNERS | {"upload URL"},
     "GET /ws/{id}": READERS | READING_OWNERS | {"upload URL"},
     "GET /ws": READERS | READING_OWNERS,
-    "GET /photos": READERS | READING_OWNERS | VISITORS,
+    "GET /photos": READERS | READING_OWNERS | VISITORS | SHARES,
     "GET /days": READERS | READING_OWNERS | VISITORS,
     "GET /labels": READERS | READING_OWNERS | VISITORS,
     "GET /batches": READERS | READING_OWNERS,
@@ -194,6 +196,15 @@ async def owners_credentials(operator: Caller) -> dict[str, Credentials]:
     return {name: Credentials(caller.headers) for name, caller in callers.items()}
 
 
+async def shares_credentials(operator: Caller) -> dict[str, Credentials]:
+    _, guest = await operator.share("ada", "wedding", view="guest")
+    _, visitor = await operator.share("ada", "race")
+    return {
+        "guest's token": Credentials(guest.headers),
+        "token of a share for visitors": Credentials(visitor.headers),
+    }
+
+
 async def wrong_answers(
     api: Caller, credentials: Mapping[str, Credentials], photo_id: str
 ) -> list[str]:
@@ -235,6 +246,7 @@ async def test_endpoints_admit_exactly_their_callers(world: World) -> None:
         credentials = {
             **{f"{each} key": Credentials({"X-API-Key": f"photo_{each}"}) for each in KEY_SCOPES},
             **await owners_credentials(operator),
+            **await shares_credentials(operator),
             "visitor's key": Credentials({"X-API-Key": "photo_visitor"}),
             "read key with view=visitor": Credentials(reader.headers, "view=visitor"),
             "session of a read key": Credentials((await reader.session()).headers),
@@ -249,8 +261,9 @@ async def test_endpoints_admit_exactly_their_callers(world: World) -> None:
 
 
 @pytest.mark.mongodb
-async def test_owners_get_no_more_from_an_api_without_keys(world: World) -> None:
+async def test_tokens_get_no_more_from_an_api_without_keys(world: World) -> None:
     async with operator_of(world, AccessControl(sessions=FakeSessions())) as operator:
         of_owners = await owners_credentials(operator)
         credentials = {name: of_owners[name] for name in ("edit token", "session of a read token")}
+        credentials |= await shares_credentials(operator)
         assert await wrong_answers(operator, credentials, "other") == []

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import suppress
 from contextvars import Context
 from itertools import islice
-from typing import Final
+from typing import Final, Generic, TypeVar
 
 import structlog
 
@@ -19,33 +19,34 @@ MAX_IDLE_S: Final = 30.0  # probing ends when no request has asked for this long
 _LOOP_STEPS_PER_REQUEST: Final = 3  # event loop iterations until a request reaches its handler
 _MAX_ROUNDS: Final = 5  # limits how long a read waits for more requests to join it
 
-Read = Callable[[Collection[str]], Awaitable[Mapping[str, bytes]]]
-_Waiting = dict[str, list[asyncio.Future[bytes | None]]]
+T = TypeVar("T")  # a record
+Read = Callable[[Collection[str]], Awaitable[Mapping[str, T]]]
+_Waiting = dict[str, list[asyncio.Future[T | None]]]
 
 
-class SharedReads:
+class SharedReads(Generic[T]):
     """Reads records by id, one batch at a time; *name* identifies the server in the log.
 
     Each caller gets the result of a read that began after its call, so it sees every write that was
     acknowledged before. After a failed read, calls fail at once until a probe succeeds.
     """
 
-    def __init__(self, name: str, read: Read) -> None:
+    def __init__(self, name: str, read: Read[T]) -> None:
         self._name = name
         self._read = read
-        self._waiting: _Waiting = {}
+        self._waiting: _Waiting[T] = {}
         self._task: asyncio.Task[None] | None = None
         self._failure: str | None = None  # the error message while the server is unavailable
         self._asked_at = 0.0  # when a request last called ``get`` during the outage
         self._calls = 0  # counts the calls of ``get``, to notice when more requests have joined
 
-    async def get(self, key: str) -> bytes | None:
+    async def get(self, key: str) -> T | None:
         """Return the record, or None if there is none; raise StoreUnavailableError."""
         loop = asyncio.get_running_loop()
         if self._failure is not None:
             self._asked_at = loop.time()
             raise StoreUnavailableError(self._failure, in_doubt=False)
-        future: asyncio.Future[bytes | None] = loop.create_future()
+        future: asyncio.Future[T | None] = loop.create_future()
         self._waiting.setdefault(key, []).append(future)
         self._calls += 1
         if self._task is None or self._task.done():
@@ -104,14 +105,14 @@ class SharedReads:
             self._failure = None
 
 
-def _resolve(waiting: _Waiting, records: Mapping[str, bytes]) -> None:
+def _resolve(waiting: _Waiting[T], records: Mapping[str, T]) -> None:
     for key, futures in waiting.items():
         for future in futures:
             if not future.done():  # else its request was cancelled
                 future.set_result(records.get(key))
 
 
-def _fail(waiting: _Waiting, error: Exception) -> None:
+def _fail(waiting: _Waiting[T], error: Exception) -> None:
     for futures in waiting.values():
         for future in futures:
             if not future.done():

@@ -1,7 +1,7 @@
 """Store the credentials that expire: tokens, shares, sessions, upload URLs and download links."""
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Annotated, Any, Final
 
@@ -113,20 +113,17 @@ class MongoShares:
         with client.mongo_errors():
             await self._collection.insert_one(share.model_dump(by_alias=True))
 
-    async def find(self, share_id: str) -> Share | None:
-        """Return a share, or None if it is unknown, expired or removed."""
-        if not _SHARE_ID.fullmatch(share_id):
-            return None
-        found = await _find_unexpired(self._collection, share_id, "expires_at", timedelta())
-        return None if found is None else Share.model_validate(found)
+    async def find_all(self, share_ids: Collection[str]) -> Mapping[str, Share]:
+        """Return those shares that exist and have not expired, by id."""
+        matching = _unexpired_shares(share_ids)
+        found = await client.find_all(self._collection, matching, limit=len(share_ids))
+        return {each["_id"]: Share.model_validate(each) for each in found}
 
     async def remove(self, share_id: str) -> bool:
-        """Remove a share; return whether ``find`` would have returned it."""
-        if await self.find(share_id) is None:
-            return False
+        """Remove a share; return whether ``find_all`` would have returned it."""
         with client.mongo_errors():
-            await self._collection.delete_one({"_id": share_id})
-        return True
+            result = await self._collection.delete_one(_unexpired_shares([share_id]))
+        return result.deleted_count == 1
 
     async def count(self) -> int:
         """Count the shares that have not expired."""
@@ -238,6 +235,12 @@ async def _existing(
     by_id = [("_id", ASCENDING)]
     found = await client.find_all(collection, matching, ["_id"], limit=len(ids), hint=by_id)
     return {each["_id"]: True for each in found}
+
+
+def _unexpired_shares(share_ids: Collection[str]) -> client.Document:
+    # An id that cannot be sent to MongoDB would fail a read that other requests share.
+    valid_ids = [each for each in share_ids if _SHARE_ID.fullmatch(each)]
+    return {"_id": {"$in": valid_ids}, **_unexpired("expires_at", timedelta())}
 
 
 def _unexpired(field: str, lifetime: timedelta) -> client.Document:
