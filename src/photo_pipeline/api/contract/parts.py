@@ -24,7 +24,9 @@ OPERATION: Final = "operation"
 PROBES: Final = "probes"
 
 # The schemas have no union with VisitorPhoto, which every generated client would have to narrow.
-ITEMS_MEAN: Final = "The photos on this page. With `view=visitor`, each is a `VisitorPhoto`."
+ITEMS_MEAN: Final = (
+    "The photos on this page. With `view=visitor` or a share's token, each is a `VisitorPhoto`."
+)
 
 JSON: Final = "application/json"
 TEXT: Final[Json] = {"type": "string"}

@@ -128,6 +128,18 @@ async def test_share_has_exactly_one_folder_of_one_owner(studio: Studio) -> None
     assert len(in_query["items"]) == 4
 
 
+async def test_next_link_keeps_a_token_in_the_query(studio: Studio) -> None:
+    ids = {await studio.upload() for _ in range(2)}
+    await studio.upload(owner="ben")
+    for caller in ((await studio.share()).api, await studio.key.token("ada")):
+        async with studio.anybody.request("GET", f"/photos?limit=1&token={caller.secret}") as first:
+            items = (await first.json())["items"]
+        second = await studio.anybody.json(URL(first.links["next"]["url"]).path_qs)
+        assert {photo["id"] for photo in items + second["items"]} == ids
+        assert second["next_cursor"] is None
+    assert await studio.key.status("/photos?token=undefined") == 400  # not the key's whole list
+
+
 async def test_no_term_widens_a_share(studio: Studio) -> None:
     shown = await studio.upload(caption="rings")
     other = await studio.upload(caption="rings", owner="ben", private="false")
@@ -220,7 +232,7 @@ async def test_picture_url_opens_one_picture(studio: Studio) -> None:
         url.update_query(exp=int(url.query["exp"]) + 1),
     ]
     for changed in changed_urls:
-        assert await studio.anybody.status(str(changed)) in (401, 403), changed
+        assert await studio.anybody.status(str(changed)) == 403, changed
     for name in ("64-watermarked", "64", "w64", "original"):  # the token opens no picture
         assert await guest.api.status(f"/photos/{proof}/{name}") == 403, name
         assert (
@@ -245,7 +257,7 @@ async def test_signature_of_a_share_satisfies_nothing_but_private_and_signed(
     assert await status(guest, proof, "64-watermarked") == 200
     assert await status(guest, blurred, "64-blurred") == 200
     assert await status(guest, proof, "64") == 403
-    assert await status(guest, proof, "original") == 401
+    assert await status(guest, proof, "original") == 403
     assert await status(guest, blurred, "64") == 403
     assert await status(guest, elsewhere, "64") == 403
     assert await status(visitor, proof, "64-watermarked") == 403
@@ -431,7 +443,7 @@ async def test_share_outlives_other_shares_and_a_rotated_key(studio: Studio) -> 
 
 async def test_token_gives_no_session_and_no_name(studio: Studio) -> None:
     guest = await studio.share()
-    assert await guest.api.json("/session") == {"name": None, "scopes": []}
+    assert await guest.api.json("/session") == {"name": None, "scopes": [], "view": "visitor"}
     assert await guest.api.status("/session", "POST") == 403
     assert await studio.anybody.status("/session", "POST", json={"key": guest.api.secret}) == 403
     assert await replace(guest.api, secret=f"photoshare_{guest.id}").status("/photos") == 401

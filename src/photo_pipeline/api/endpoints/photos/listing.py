@@ -214,7 +214,9 @@ API_DOCS[list_photos] = EndpointDoc(
     "Return a page of photos, newest first. To get the next page, pass `next_cursor` as "
     "`cursor`. Continue until it is null. Only the last page is short, unless a page has "
     "`incomplete`. New uploads do not shift the pages, so no photo is repeated or skipped.\n\n"
-    "Deleted photos are only listed with `status=deleted`.",
+    "Deleted photos are only listed with `status=deleted`.\n\n"
+    "A share's token gets the photos of that share, earliest taken first, with the terms and "
+    "fields of `view=visitor`. A guest also gets `filename`. No term widens a share.",
     query=ListQuery,
     responses={200: documented_page(PhotoPage, "/photos")},
     errors=(SearchUnavailableError,),

@@ -5,13 +5,14 @@ from typing import Annotated, Final, TypeVar
 from aiohttp import web
 from pydantic import BaseModel, Field
 
-from photo_pipeline.api.access.control import caller_of
+from photo_pipeline.api.access.control import caller_of, sent_token
+from photo_pipeline.api.access.end_users.upload_tokens import TOKEN
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
 from photo_pipeline.domain.names import GUEST, VISITOR
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import InvalidQueryError, UnknownPhotoError
-from photo_pipeline.http.validation import OneOf, read_query
+from photo_pipeline.http.validation import OneOf, parse_query
 
 VISITOR_TERMS: Final = frozenset(
     {
@@ -61,7 +62,9 @@ _Search = TypeVar("_Search", bound=ViewedTerms)
 
 def read_search(request: web.Request, model: type[_Search]) -> _Search:
     """Parse the query; in the view for visitors, raise InvalidQueryError for any other term."""
-    query = read_query(request, model)
+    token = sent_token(request)  # it is no term, although it may be in the query
+    parameters = [each for each in request.query.items() if each != (TOKEN, token)]
+    query = parse_query(parameters, model)
     caller = caller_of(request)
     if not (query.for_visitors or caller.is_visitor):
         return query
