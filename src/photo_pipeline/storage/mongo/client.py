@@ -10,6 +10,7 @@ from uuid import UUID
 
 import pymongo
 import structlog
+from bson import Regex
 from motor.motor_asyncio import AsyncIOMotorClient, AsyncIOMotorCollection, AsyncIOMotorDatabase
 from pymongo import IndexModel, ReadPreference, ReturnDocument
 from pymongo.errors import (
@@ -101,6 +102,14 @@ def _one_line(error: PyMongoError) -> str:
 def one_or_any(value: object) -> object:
     """Return the condition that a field equals *value*, or any of the values in a tuple."""
     return {"$in": list(value)} if isinstance(value, tuple) else value
+
+
+def starts_with(prefix: str) -> Regex[str]:
+    """Return the condition that a text begins with *prefix*, which reads one range of an index.
+
+    A ``re.Pattern`` would have the flag ``u``, with which MongoDB 7.0 reads the whole index.
+    """
+    return Regex(f"^{re.escape(prefix)}")
 
 
 async def find_one(

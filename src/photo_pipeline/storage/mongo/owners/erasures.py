@@ -122,7 +122,7 @@ class MongoErasures:
             await self._uploads.update_one(by_id, end_upload(owner=None))
             if not erasure.by_owner:
                 # The blocklist entries of replaced pictures also have ids with this prefix.
-                entries = {"_id": re.compile(f"^{photo.id}")}
+                entries = {"_id": client.starts_with(photo.id)}
                 keep_only_hashes = {"$set": {"label": ERASED, "by": None, "photo_id": None}}
                 await self._database["known_pictures"].update_many(entries, keep_only_hashes)
             await self._photos.update_one(by_id | _erasable_by(erasure), [replacement])

@@ -3,9 +3,10 @@
 A crop of a watermarked rendition may be made later, and must show the same logo as the rendition.
 """
 
-import re
 from base64 import b64encode
 from typing import Final
+
+from bson import Regex
 
 from photo_pipeline.domain.owners import owner_hash
 from photo_pipeline.domain.pictures.personal_watermark import logo_digest
@@ -58,5 +59,5 @@ def _logo_id(owner: str, digest: str) -> str:
     return f"{owner_hash(owner)} {digest}"
 
 
-def _id_pattern(owner: str) -> re.Pattern[str]:
-    return re.compile(f"^{owner_hash(owner)} ")
+def _id_pattern(owner: str) -> Regex[str]:
+    return client.starts_with(_logo_id(owner, ""))

@@ -1,6 +1,5 @@
 """Count photos in MongoDB, by its indexes alone."""
 
-import re
 from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import datetime
@@ -19,7 +18,13 @@ from photo_pipeline.domain.views.review_item import MAX_COUNTED
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.estimates import Estimate
-from photo_pipeline.storage.mongo.client import Collection, Database, Document, mongo_errors
+from photo_pipeline.storage.mongo.client import (
+    Collection,
+    Database,
+    Document,
+    mongo_errors,
+    starts_with,
+)
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.queries.library import Library
 from photo_pipeline.storage.mongo.queries.photo_indexes import BAD_HINT, BY_END, KEYS, WAS_REJECTED
@@ -239,7 +244,7 @@ class MongoPhotoCounts:
         """Group the matching photos of *owners*, which is faster than listing all tags."""
         if "\0" in prefix:  # no tag contains NUL, and MongoDB rejects it in a pattern
             return {}
-        has_tag = {TAGS: {"$in": [re.compile(f"^{re.escape(prefix)}"), *others]}}
+        has_tag = {TAGS: {"$in": [starts_with(prefix), *others]}}
         pipeline: list[Document] = [
             {"$match": {**owned_by(owners), **has_tag}},
             {"$unwind": f"${TAGS}"},
