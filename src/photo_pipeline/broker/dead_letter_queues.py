@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Collection
+from dataclasses import dataclass
 from typing import Final
 
 import structlog
@@ -20,6 +21,15 @@ messages stay in the queue, and can be found once the messages before them are r
 TIMEOUT_S: Final = 15.0  # for each request, because a repeated scan starts from the beginning
 
 
+@dataclass(eq=False, slots=True)
+class _Removal:
+    """The messages that one caller wants removed, and how many of them a scan has found."""
+
+    key: str
+    ids: frozenset[str]
+    found_count: int | None = None
+
+
 class DeadLetterQueues:
     """Remove messages from the dead-letter queues."""
 
@@ -28,25 +38,44 @@ class DeadLetterQueues:
         self._names = names
         # A scan keeps the messages that it has read, so a concurrent scan would miss them.
         self._lock = asyncio.Lock()
+        self._waiting: set[_Removal] = set()
 
     async def remove_dead_messages(self, key: str, ids: Collection[str]) -> int:
         """Remove the dead letters *ids* from the queue of *key*; return how many were found.
 
-        Only the matching messages are acknowledged. RabbitMQ requeues all others in order when the
-        channel closes. Raises BrokerUnavailableError.
+        A scan reads every older message too, so one scan serves all callers that wait for it. If
+        that scan fails, the next caller begins another. Raises BrokerUnavailableError.
         """
-        async with self._lock:
-            with amqp_errors():
-                async with connected(self._url) as connection:
-                    async with asyncio.timeout(TIMEOUT_S):
-                        channel = await connection.channel(publisher_confirms=False)
-                    removed_count = await self._remove(channel, key, set(ids))
-        log.info("dead_letters.taken_out", key=key, wanted=len(ids), found=removed_count)
-        return removed_count
+        removal = _Removal(key, frozenset(ids))
+        self._waiting.add(removal)
+        try:
+            async with self._lock:
+                if removal.found_count is None:
+                    await self._serve_waiting(key)
+        finally:
+            self._waiting.discard(removal)
+        return removal.found_count or 0
 
-    async def _remove(self, channel: AbstractChannel, key: str, remaining_ids: set[str]) -> int:
+    async def _serve_waiting(self, key: str) -> None:
+        with amqp_errors():
+            async with connected(self._url) as connection:
+                async with asyncio.timeout(TIMEOUT_S):
+                    channel = await connection.channel(publisher_confirms=False)
+                removals = {each for each in self._waiting if each.key == key}
+                wanted_ids = {id_ for each in removals for id_ in each.ids}
+                found_ids = await self._scan(channel, key, wanted_ids)
+        self._waiting -= removals
+        for removal in removals:
+            removal.found_count = len(removal.ids & found_ids)
+        log.info("dead_letters.taken_out", key=key, wanted=len(wanted_ids), found=len(found_ids))
+
+    async def _scan(self, channel: AbstractChannel, key: str, wanted_ids: set[str]) -> set[str]:
+        """Acknowledge the wanted messages, and return their ids.
+
+        RabbitMQ requeues all other messages in order when the channel closes.
+        """
         queue = await channel.get_queue(self._names.dead_queue(key), ensure=False)
-        initial_count = len(remaining_ids)
+        remaining_ids = set(wanted_ids)
         for _ in range(MAX_MESSAGES):
             if not remaining_ids:
                 break
@@ -57,4 +86,4 @@ class DeadLetterQueues:
             if id_ in remaining_ids:
                 await message.ack()
                 remaining_ids.discard(id_)
-        return initial_count - len(remaining_ids)
+        return wanted_ids - remaining_ids

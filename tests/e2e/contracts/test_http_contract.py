@@ -218,7 +218,7 @@ CASES = [
     Case(503, "/dead/replay", method="POST", body=b'{"dry_run": true}'),
     Case(200, "/dead/discard", method="POST", body=b'{"fingerprint": "no"}'),
     Case(400, "/dead/discard", method="POST"),
-    Case(413, "/dead/discard", method="POST", body=bytes(10_000)),
+    Case(413, "/dead/discard", method="POST", body=bytes(40_000)),
     Case(404, "/dead/nothing/replay", method="POST"),
     Case(404, "/dead/nothing", method="DELETE"),
     Case(202, RERUN, method="POST", body=b"{}"),  # at the end: it is queued from here on

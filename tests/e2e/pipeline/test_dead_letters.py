@@ -111,8 +111,8 @@ async def test_dead_letters_are_diagnosed_fixed_and_replayed(
     await _over_the_command_line(fleet, api, refusing, other)
     await _all_done_with_their_history(fleet, api, found["items"], other, documents)
     assert await until(lambda: _is(fleet, api, 9))
-    status, response = await _call(fleet, api, "POST", "/dead/discard", {"fingerprint": refusing})
-    assert (status, len(response["discarded"]), response["more"]) == (200, 9, False)
+    status, out, err = await _command(api, "discard", "--fingerprint", refusing)
+    assert (status, out.count(": discarded\n"), err) == (0, 9, "")
     assert await until(lambda: _is(fleet, api, 0))
     assert (await _dead(fleet, api))["items"] == []
     assert await mended.terminate() == 0
@@ -200,6 +200,9 @@ async def _over_the_command_line(fleet: Fleet, api: RoleProcess, refusing: str, 
     closed = replayed["items"][0]["id"]
     status, out, err = await _command(api, "discard", closed)
     assert (status, out, err) == (1, "", f"{closed}: not discarded: it was already replayed\n")
+    status, out, err = await _command(api, "discard", "unknown", group["example"], "--json")
+    assert (status, [each["fingerprint"] for each in json.loads(out)]) == (1, [refusing])
+    assert err.startswith("unknown: unknown_dead_letter")
     status, out, err = await _command(api, "replay", group["example"])
     assert (status, out) == (1, "")
     assert "dead_letter_closed" in err

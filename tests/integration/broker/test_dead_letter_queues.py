@@ -9,6 +9,7 @@ from datetime import timedelta
 import aio_pika
 import pytest
 from aio_pika.abc import AbstractChannel
+from structlog.testing import capture_logs
 
 from photo_pipeline.broker.consumer import consuming
 from photo_pipeline.broker.dead_letter_queues import DeadLetterQueues
@@ -97,6 +98,25 @@ async def test_dead_letters_are_copied_and_only_named_ones_removed(
     assert await dead.queues.remove_dead_messages("first", ids[:12]) == 0
     assert await dead.bodies(dead.names.dead_queue("first")) == bodies[12:]
     assert await dead.bodies(dead.names.dead_files) == bodies
+
+
+async def test_concurrent_removals_share_a_scan(dead: Dead) -> None:
+    ids = [await dead.bury(f"body {number}".encode()) for number in range(20)]
+    with capture_logs() as logs:
+        removals = (dead.queues.remove_dead_messages("first", [each]) for each in ids[10:])
+        assert await asyncio.gather(*removals) == [1] * 10
+    assert [each["found"] for each in logs if each["event"] == "dead_letters.taken_out"] == [10]
+
+
+async def test_a_cancelled_scan_loses_no_other_removal(dead: Dead) -> None:
+    ids = [await dead.bury(f"body {number}".encode()) for number in range(2)]
+    first, second = (
+        asyncio.create_task(dead.queues.remove_dead_messages("first", [each])) for each in ids
+    )
+    await asyncio.sleep(0)  # the first removal begins to connect
+    first.cancel()
+    assert await second == 1
+    assert await until(lambda: dead.bodies(dead.names.dead_queue("first"))) == [b"body 0"]
 
 
 async def test_dead_letters_beyond_the_scan_depth_stay(

@@ -30,3 +30,26 @@ async def test_a_group_is_discarded_and_others_stay(monkeypatch: pytest.MonkeyPa
     assert sorted(discarded) == sorted(case.id for case in group)
     assert {(await store.get(case.id)).state for case in group} == {CaseState.DISCARDED}
     assert (await store.get(other.id)).state is CaseState.OPEN
+
+
+async def test_only_the_named_dead_letters_are_discarded() -> None:
+    app = api_over(World())
+    store = app[SERVICES].stores.dead_letters
+    first, second, later = (make_case(make_photo()) for _ in range(3))
+    for case in (first, second, later):
+        await store.file(case)
+    async with TestClient(TestServer(app)) as client:
+        body = {"ids": [first.id, second.id, "unknown"]}
+        async with client.post("/dead/discard", json=body) as response:
+            result = await response.json()
+    assert (sorted(result["discarded"]), result["more"]) == (sorted([first.id, second.id]), False)
+    assert (await store.get(later.id)).state is CaseState.OPEN
+
+
+@pytest.mark.parametrize("body", [{}, {"ids": []}, {"ids": ["a"], "fingerprint": "b"}])
+async def test_a_request_needs_exactly_one_selection(body: dict[str, object]) -> None:
+    async with TestClient(TestServer(api_over(World()))) as client:
+        response = await client.post("/dead/discard", json=body)
+        problem = await response.json()
+    assert response.status == 400
+    assert "needs either fingerprint or ids" in problem["detail"]

@@ -1,10 +1,10 @@
 """Discard dead letters: close their records (cases), then remove the messages from RabbitMQ."""
 
-from typing import Annotated, Final
+from typing import Annotated, Final, Self
 
 import structlog
 from aiohttp import web
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, Field, model_validator
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.rules import OPERATE
@@ -16,19 +16,29 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.http.validation import read_body
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
 from photo_pipeline.workflows.outbox import remove_messages
 
 log = structlog.get_logger()
 
 MAX_DISCARDED: Final = 500  # per request, to respond within seconds
+MAX_BODY_BYTES: Final = 32 * 1024  # enough for that many ids
+
+_Name = Annotated[str, Field(min_length=1, max_length=100)]
 
 
 class DiscardBody(BaseModel, frozen=True, extra="forbid"):
-    """Selects the open dead letters with the error fingerprint *fingerprint*."""
+    """Selects the open dead letters with the error fingerprint *fingerprint*, or those in *ids*."""
 
-    fingerprint: Annotated[str, Field(min_length=1, max_length=100)]
+    fingerprint: _Name | None = None
+    ids: tuple[_Name, ...] = Field((), max_length=MAX_DISCARDED)
+
+    @model_validator(mode="after")
+    def _has_one_selection(self) -> Self:
+        if bool(self.fingerprint) == bool(self.ids):
+            raise ValueError("needs either fingerprint or ids")
+        return self
 
 
 class Discarded(BaseModel):
@@ -52,20 +62,20 @@ async def discard_dead_letter(request: web.Request) -> web.Response:
 @Endpoint("POST /dead/discard", OPERATE, OPERATION)
 async def discard_dead_letters(request: web.Request) -> web.Response:
     """Discard a group of dead letters."""
-    body = await read_body(request, DiscardBody)
+    body = await read_body(request, DiscardBody, limit=MAX_BODY_BYTES)
     services = request.app[SERVICES]
-    selection = CaseSelection(state=CaseState.OPEN, fingerprint=body.fingerprint)
     store = services.stores.dead_letters
-    # One extra case shows that there are more.
-    open_cases = await store.page(selection, MAX_DISCARDED + 1)
+    case_ids = list(body.ids)
+    if body.fingerprint:
+        selection = CaseSelection(state=CaseState.OPEN, fingerprint=body.fingerprint)
+        # One extra case shows that there are more.
+        case_ids = [case.id for case in await store.page(selection, MAX_DISCARDED + 1)]
     entry = CaseEntry(at=utc_now(), action=CaseState.DISCARDED)
-    closed_cases = await store.close_all([case.id for case in open_cases[:MAX_DISCARDED]], entry)
+    closed_cases = await store.close_all(case_ids[:MAX_DISCARDED], entry)
     log.info("dead_letters.discarded", fingerprint=body.fingerprint, count=len(closed_cases))
     await remove_messages(closed_cases, services.remove_dead_messages)
-    result = Discarded(
-        discarded=[case.id for case in closed_cases], more=len(open_cases) > MAX_DISCARDED
-    )
-    return json_response(result)
+    closed_ids = [case.id for case in closed_cases]
+    return json_response(Discarded(discarded=closed_ids, more=len(case_ids) > MAX_DISCARDED))
 
 
 API_DOCS[discard_dead_letter] = EndpointDoc(
@@ -78,7 +88,8 @@ API_DOCS[discard_dead_letter] = EndpointDoc(
 API_DOCS[discard_dead_letters] = EndpointDoc(
     "Close the open dead letters with this `fingerprint` and remove their messages from "
     f"RabbitMQ: at most {MAX_DISCARDED}, newest first. Repeat the request while `more` is true. "
-    "The photos do not change.",
-    body=json_body(DiscardBody, BODY_BYTES, a_group=documents.GROUP),
+    "Instead of a fingerprint, send that many `ids`; `discarded` omits the unknown and replayed "
+    "ones. The photos do not change.",
+    body=json_body(DiscardBody, MAX_BODY_BYTES, a_group=documents.GROUP),
     responses={200: Response("Discarded.", Discarded)},
 )

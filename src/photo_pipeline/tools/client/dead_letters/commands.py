@@ -1,5 +1,6 @@
 """List, show, replay and discard dead letters: ``photo-pipeline dead``."""
 
+import asyncio
 from collections.abc import Mapping, Sequence
 from typing import Final
 
@@ -18,6 +19,8 @@ from photo_pipeline.tools.client.dead_letters.tables import (
 )
 
 FAILED: Final = 1
+MAX_IDS_PER_REQUEST: Final = 500  # the limit of POST /dead/discard
+MAX_CONCURRENT_REQUESTS: Final = 50
 
 
 async def list_dead(
@@ -51,7 +54,8 @@ async def replay_dead(
     """Replay the dead letters *ids*, else those with *fingerprint*, else all that are open."""
     async with open_service(url, headers) as service:
         if ids:
-            return await _call_each(service, ids, "replayed", "POST", "replay", as_json=as_json)
+            letters = await _call_each(service, ids, "POST", "replay")
+            return _report(ids, letters, "replayed", as_json=as_json)
         body = {"fingerprint": fingerprint} if fingerprint else {}
         if dry_run:
             return await _dry_run(service, body, as_json=as_json)
@@ -96,22 +100,43 @@ async def discard_dead(
             newest_first = await read_pages(service, "dead", filters)
             # The service looks for each message from the head of its queue, where the oldest is.
             ids = [each["id"] for each in reversed(newest_first)]
-        return await _call_each(service, ids, "discarded", "DELETE", as_json=as_json)
+        letters: dict[str, Json] = {}
+        for start in range(0, len(ids), MAX_IDS_PER_REQUEST):
+            body = {"ids": ids[start : start + MAX_IDS_PER_REQUEST]}
+            response = await service.call("POST", "dead", "discard", body=body)
+            letters |= {each: {"id": each, "state": "discarded"} for each in response["discarded"]}
+        # A dead letter's record says why it was not discarded.
+        wanted_records = [each for each in ids if as_json or each not in letters]
+        letters |= await _call_each(service, wanted_records, "GET")
+    return _report(ids, letters, "discarded", as_json=as_json)
 
 
 async def _call_each(
-    service: Client, ids: Sequence[str], state: str, method: str, *path: str, as_json: bool
-) -> int:
-    """Send one request per dead letter to bring it into *state*; report failures and continue."""
-    letters: list[Json] = []
-    err = standard_error()
-    status = 0
-    for letter_id in ids:
+    service: Client, ids: Sequence[str], method: str, *path: str
+) -> dict[str, Json]:
+    """Send one request per dead letter, and return the records by id; report refusals.
+
+    The requests overlap, so that the service finds their messages in few scans of a queue.
+    """
+    letters: dict[str, Json] = {}
+    slots = asyncio.Semaphore(MAX_CONCURRENT_REQUESTS)
+
+    async def call(letter_id: str) -> None:
         try:
-            letters.append(await service.call(method, "dead", letter_id, *path))
+            async with slots:
+                letters[letter_id] = await service.call(method, "dead", letter_id, *path)
         except RefusedError as error:
-            print_message(err, f"{letter_id}: {error.problem_code}: {error.message}")
-            status = FAILED
+            print_message(standard_error(), f"{letter_id}: {error.problem_code}: {error.message}")
+
+    await asyncio.gather(*map(call, dict.fromkeys(ids)))
+    return letters
+
+
+def _report(ids: Sequence[str], by_id: Mapping[str, Json], state: str, *, as_json: bool) -> int:
+    """Print which of the dead letters *ids* have reached *state*, and return the exit status."""
+    letters = [by_id[each] for each in ids if each in by_id]
+    err = standard_error()
+    status = 0 if len(letters) == len(ids) else FAILED
     if as_json:
         print_json(standard_output(), letters)
     else:
