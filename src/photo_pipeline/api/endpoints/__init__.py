@@ -37,6 +37,7 @@ MODULES: Final = (
     "photos.reprocessing",
     "pictures.fetching",
     "pictures.downloads",
+    "pictures.download_links",
     "owners",
     "tokens",
     "shares",

@@ -85,6 +85,7 @@ ADMITTED = {
     "POST /photos/download": READERS | READING_OWNERS,
     "POST /downloads": READERS | READING_OWNERS,
     "GET /downloads/{id}": READERS | READING_OWNERS,
+    "GET /downloads/{id}/zip": EVERYBODY,  # the handler needs the link's secret
     # Changes of a photo
     "PATCH /photos/{id}": EDITORS | EDITING_OWNERS,
     "PATCH /photos/{id}/upload": EDITORS | EDITING_OWNERS,

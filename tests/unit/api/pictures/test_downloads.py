@@ -9,7 +9,6 @@ from zipfile import ZipFile
 import pytest
 from aiohttp import ClientPayloadError
 
-from photo_pipeline.api.endpoints.pictures import downloads
 from photo_pipeline.api.endpoints.pictures.zipping import contents
 from photo_pipeline.api.services.search import photo_choice
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
@@ -195,7 +194,7 @@ async def test_stalled_reader_is_disconnected(
             ended.set()
 
     monkeypatch.setattr(contents.Zip, "stream", endless)
-    monkeypatch.setattr(downloads, "MAX_STALL_S", 0.05)
+    monkeypatch.setattr("photo_pipeline.api.endpoints.pictures.zipping.response.MAX_STALL_S", 0.05)
     async with client.post("/photos/download", json={"photos": {"ids": [photo.id]}}) as sent:
         await asyncio.wait_for(ended.wait(), DEADLINE_S)
         with pytest.raises(ClientPayloadError):

@@ -4,31 +4,32 @@ A browser streams a response to disk only if it navigates to a URL. So the web U
 selection, and then navigates to the URL in the response.
 """
 
-import asyncio
-from collections.abc import Awaitable, Sequence
-from contextlib import aclosing
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
-from typing import Any, Final
+from typing import Annotated, Any, Final
 from urllib.parse import quote
 
 from aiohttp import hdrs, web
-from pydantic import BaseModel, Field
+from pydantic import AfterValidator, BaseModel, Field
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.api_keys.keys import make_token
 from photo_pipeline.api.access.caller import ANYBODY
-from photo_pipeline.api.access.control import caller_of, is_from_back_end
+from photo_pipeline.api.access.control import caller_of, find_share, is_from_back_end
 from photo_pipeline.api.access.rules import READ, for_owners
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, PHOTO_ID, PHOTOS, header, in_path, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.pictures.caching import ByKey
+from photo_pipeline.api.endpoints.pictures.download_links import create_link
 from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, find_picture
 from photo_pipeline.api.endpoints.pictures.sizing import next_step
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
 from photo_pipeline.api.endpoints.pictures.zipping.contents import Zip
+from photo_pipeline.api.endpoints.pictures.zipping.names import zip_name
+from photo_pipeline.api.endpoints.pictures.zipping.response import ZIP, send_chunks, zip_headers
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.photo_choice import (
     MAX_IDS,
@@ -42,18 +43,20 @@ from photo_pipeline.api.services.search.photo_query import ambiguous_words_field
 from photo_pipeline.api.services.search.visitor_search import require_public
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.search.words import MAX_WORD_LENGTH
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.shares import Share
+from photo_pipeline.domain.stage import DELIVERY, ORIGINAL
 from photo_pipeline.http.path_prefix import PUBLIC_URL
 from photo_pipeline.http.problems import json_response
 from photo_pipeline.http.validation import read_body
 from photo_pipeline.storage.mongo.access.credentials import Download
 
 LIFETIME: Final = timedelta(hours=1)  # This is long enough to retry an interrupted download.
-MAX_STALL_S: Final = 120.0
-"""The time limit for each chunk (up to 1 MiB). A stalled client keeps buffers and an open file."""
 
-_ZIP: Final = "application/zip"
+_CONFIRM: Final = 'If you mean all photos, send "all": true beside "photos"'
 _AMBIGUOUS_WORD: Final = "Ambiguous-Word"
+
+
+_ZipName = Annotated[str, Field(min_length=1, max_length=255), AfterValidator(zip_name)]
 
 
 class DownloadBody(BaseModel, frozen=True, extra="forbid"):
@@ -73,6 +76,19 @@ class DownloadBody(BaseModel, frozen=True, extra="forbid"):
         default=False,
         description="Confirms that `photos` has no terms, and so selects everybody's photos. "
         "A key gets `400` without it; tokens and sessions do not need it.",
+    )
+
+
+class PreparedDownloadBody(DownloadBody, frozen=True):
+    """The photos to download. With `share`, the result is a link that needs no key."""
+
+    share: str | None = Field(
+        None,
+        description="The `id` of a share. `photos` then selects among its photos, and `picture` is "
+        "`delivery`. Only a key may send it.",
+    )
+    filename: _ZipName | None = Field(
+        None, description="The name under which browsers save the ZIP file."
     )
 
 
@@ -96,56 +112,95 @@ async def download_photos(request: web.Request) -> web.StreamResponse:
 
 @Endpoint("POST /downloads", for_owners(READ), PHOTOS)
 async def prepare_download(request: web.Request) -> web.Response:
-    """Prepare a download for a browser."""
-    body = await read_body(request, DownloadBody, limit=SELECTION_BYTES)
+    """Prepare a download for a browser, or make a download link."""
+    body = await read_body(request, PreparedDownloadBody, limit=SELECTION_BYTES)
     words = ambiguous_words(body.photos, request.app[SERVICES])
+    if body.share is None:
+        document = await _prepare(request, body, words)
+    else:
+        document = await _prepare_link(request, body.share, body, words)
+    return json_response(document, status=201, headers={hdrs.LOCATION: document.url})
+
+
+async def _prepare(
+    request: web.Request, body: PreparedDownloadBody, words: list[str]
+) -> DownloadDocument:
     zip_file = await _checked_zip(request, body, words)
     token, _ = make_token()
-    photos = tuple(zip_file.photo_ids)
-    expires_at = utc_now() + LIFETIME
     download = Download(
         id=token,
-        photos=photos,
+        photos=tuple(zip_file.photo_ids),
         picture=body.picture,
-        expires_at=expires_at,
+        expires_at=utc_now() + LIFETIME,
         only_public=selects_only_public(body.photos, request.app[SERVICES]),
+        filename=body.filename,
     )
     await request.app[SERVICES].stores.downloads.add(download)
-    url = request.app[PUBLIC_URL].http(f"/downloads/{token}")
-    document = DownloadDocument(
-        url=url, photos=len(photos), expires_at=expires_at, ambiguous_words=words
+    return DownloadDocument(
+        url=request.app[PUBLIC_URL].http(f"/downloads/{token}"),
+        photos=len(download.photos),
+        expires_at=download.expires_at,
+        ambiguous_words=words,
     )
-    headers = {hdrs.LOCATION: document.url}
-    return json_response(document, status=201, headers=headers)
+
+
+async def _prepare_link(
+    request: web.Request, share_id: str, body: PreparedDownloadBody, words: list[str]
+) -> DownloadDocument:
+    if caller_of(request).end_user:
+        raise errors.MissingScopeError("a download link needs a key, not a token")
+    if "picture" in body.model_fields_set and body.picture != DELIVERY:
+        raise errors.InvalidRequestError(f"picture: must be {DELIVERY} or left out with share")
+    share = await find_share(request, share_id)
+    if share is None:
+        raise errors.UnknownShareError
+    confirmation = Confirmation(is_given=body.all, remedy=_CONFIRM, scope="the whole share")
+    photo_ids = await _chosen_ids(request, body, words, confirmation, share)
+    return DownloadDocument(
+        url=await create_link(request, share, photo_ids, body.filename),
+        photos=len(photo_ids),
+        expires_at=share.expires_at,
+        ambiguous_words=words,
+    )
 
 
 @Endpoint("GET /downloads/{id}", for_owners(READ), PHOTOS, allow_head=False)
 async def fetch_download(request: web.Request) -> web.StreamResponse:
     """Fetch a prepared download."""
     download = await request.app[SERVICES].stores.downloads.find(request.match_info["id"])
-    if download is None:
+    if download is None or download.share:  # a link has rules of its own
         raise errors.UnknownDownloadError("there is no such download (any more): begin it again")
     zip_file = _zip(request, download.photos, download.picture, only_public=download.only_public)
-    return await _send(request, zip_file)
+    return await _send(request, zip_file, filename=download.filename)
 
 
 async def _checked_zip(request: web.Request, body: DownloadBody, ambiguous: Sequence[str]) -> Zip:
     """Return the requested ZIP. If no photo has the picture, raise the first photo's error."""
-    photo_ids = await choose_ids(body.photos, request.app[SERVICES], _confirmation(request, body))
-    if not photo_ids:
-        notice = f"; {ambiguous[0]!r} was searched for, not excluded" if ambiguous else ""
-        raise errors.UnknownPhotoError(f"no photo matches{notice}")
+    photo_ids = await _chosen_ids(request, body, ambiguous, _confirmation(request, body))
     only_public = selects_only_public(body.photos, request.app[SERVICES])
     zip_file = _zip(request, photo_ids, body.picture, only_public=only_public)
     await zip_file.check()
     return zip_file
 
 
+async def _chosen_ids(
+    request: web.Request,
+    body: DownloadBody,
+    ambiguous: Sequence[str],
+    confirmation: Confirmation,
+    share: Share | None = None,
+) -> list[str]:
+    photo_ids = await choose_ids(body.photos, request.app[SERVICES], confirmation, share=share)
+    if not photo_ids:
+        notice = f"; {ambiguous[0]!r} was searched for, not excluded" if ambiguous else ""
+        raise errors.UnknownPhotoError(f"no photo matches{notice}")
+    return photo_ids
+
+
 def _confirmation(request: web.Request, body: DownloadBody) -> Confirmation:
     """Only a back end must confirm, because it may pass the file on to one of its users."""
     may_be_back_end = is_from_back_end(request) or caller_of(request) is ANYBODY
-    remedy = 'If you mean all photos, send "all": true beside "photos"'
-    return Confirmation(is_given=body.all or not may_be_back_end, remedy=remedy)
+    return Confirmation(is_given=body.all or not may_be_back_end, remedy=_CONFIRM)
 
 
 def _zip(request: web.Request, photo_ids: Sequence[str], picture: str, *, only_public: bool) -> Zip:
@@ -173,45 +228,27 @@ async def _find(
 
 
 async def _send(
-    request: web.Request, zip_file: Zip, ambiguous: Sequence[str] = ()
+    request: web.Request, zip_file: Zip, ambiguous: Sequence[str] = (), filename: str | None = None
 ) -> web.StreamResponse:
-    headers = {
-        hdrs.CONTENT_TYPE: _ZIP,
-        hdrs.CONTENT_DISPOSITION: f'attachment; filename="photos-{utc_now():%Y-%m-%d}.zip"',
-        "X-Accel-Buffering": "no",  # otherwise nginx buffers up to a gigabyte on its disk
-    }
+    headers = zip_headers(filename or f"photos-{utc_now():%Y-%m-%d}.zip")
     if ambiguous:  # only one short word, because proxies refuse long headers
         headers[_AMBIGUOUS_WORD] = quote(ambiguous[0][:MAX_WORD_LENGTH], safe="")
-    response = web.StreamResponse(headers=headers)
-    async with aclosing(zip_file.stream()) as chunks:
-        first = await anext(chunks)  # before the headers, so that an error can still set the status
-        await response.prepare(request)
-        await _unless_stalled(response.write(first))
-        async for chunk in chunks:
-            await _unless_stalled(response.write(chunk))
-    await _unless_stalled(response.write_eof())
-    return response
-
-
-async def _unless_stalled(write: Awaitable[None]) -> None:
-    """Await *write*; raise ConnectionError if the client has left or stopped reading."""
-    try:
-        async with asyncio.timeout(MAX_STALL_S):
-            await write
-    except TimeoutError:
-        raise ConnectionAbortedError("the client has stopped reading") from None
+    return await send_chunks(request, web.StreamResponse(headers=headers), zip_file.stream())
 
 
 _EXAMPLE: Final = "Vb3kQ9"
-_BODY: Final = json_body(
-    DownloadBody,
-    SELECTION_BYTES,
-    originals={"photos": {"ids": [PHOTO_ID]}},
-    pictures_for_a_website={"photos": {"folder": "Iceland"}, "picture": "w1280"},
-)
+_EXAMPLES: Final = {
+    "originals": {"photos": {"ids": [PHOTO_ID]}},
+    "pictures_for_a_website": {"photos": {"folder": "Iceland"}, "picture": "w1280"},
+}
+_LINK_EXAMPLE: Final = {
+    "share": "3f1c9a7be2d04c58a6b1f0e97d52c834",
+    "photos": {"rating": [4, 5]},
+    "filename": "Smith wedding.zip",
+}
 _ZIP_RESPONSE: Final = Response(
     "The ZIP file.",
-    {_ZIP: {"type": "string", "format": "binary"}},
+    {ZIP: {"type": "string", "format": "binary"}},
     {
         "Content-Disposition": header(
             "The suggested file name.", 'attachment; filename="photos-2026-12-24.zip"'
@@ -249,15 +286,19 @@ API_DOCS[download_photos] = EndpointDoc(
     "names and folders. The access rules are the same as for single pictures. `missing photos.txt` "
     "in the ZIP lists the omitted photos with the reasons; if all are missing, the response is the "
     "first photo's error.",
-    body=_BODY,
+    body=json_body(DownloadBody, SELECTION_BYTES, **_EXAMPLES),
     responses={200: _SEARCH_RESPONSE},
     errors=_ERRORS,
 )
 API_DOCS[prepare_download] = EndpointDoc(
     "Return a URL for the ZIP file of `POST /photos/download`, so that a browser can "
     "save gigabytes without keeping them in memory. The URL needs a key or session with the "
-    f"scope `read`, and is valid for {LIFETIME // timedelta(minutes=1)} minutes.",
-    body=_BODY,
+    f"scope `read`, and is valid for {LIFETIME // timedelta(minutes=1)} minutes.\n\n"
+    "With `share`, return a download link instead: a URL that needs no credentials, ends with the "
+    "share, and resumes. Its ZIP has the rendition `delivery` of each photo, without folders. "
+    "Nothing is left out silently: an id outside the share, and a photo that lacks or withholds "
+    'the rendition, fail the request. Without terms, every caller must send `"all": true`.',
+    body=json_body(PreparedDownloadBody, SELECTION_BYTES, **_EXAMPLES, download_link=_LINK_EXAMPLE),
     responses={
         201: Response(
             "Created.",
@@ -265,7 +306,7 @@ API_DOCS[prepare_download] = EndpointDoc(
             {"Location": header("The URL.", f"/downloads/{_EXAMPLE}"), **NO_STORE},
         )
     },
-    errors=_ERRORS,
+    errors=(*_ERRORS, errors.UnknownShareError),
 )
 API_DOCS[fetch_download] = EndpointDoc(
     "Return the ZIP file of a prepared download, as `POST /photos/download` does.",

@@ -51,9 +51,7 @@ class StoredFile:
 
     @property
     def disposition(self) -> str:
-        # filename is the ASCII fallback for old clients (RFC 6266, appendix D).
-        encoded = quote(self.name, safe="")
-        return f"inline; filename=\"{safe_name(self.name)}\"; filename*=UTF-8''{encoded}"
+        return content_disposition("inline", self.name)
 
     @property
     def headers(self) -> dict[str, str]:
@@ -65,6 +63,12 @@ class StoredFile:
             **self.link,
             **self.vary,
         }
+
+
+def content_disposition(kind: str, name: str) -> str:
+    # filename is the ASCII fallback for old clients (RFC 6266, appendix D).
+    encoded = quote(name, safe="")
+    return f"{kind}; filename=\"{safe_name(name)}\"; filename*=UTF-8''{encoded}"
 
 
 def original_file(photo: Photo, cache: CachePolicy) -> StoredFile:

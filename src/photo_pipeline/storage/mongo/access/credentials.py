@@ -49,14 +49,20 @@ class StoredUploadUrl(BaseModel, frozen=True, populate_by_name=True):
 
 
 class Download(BaseModel, frozen=True, populate_by_name=True):
-    """A prepared download: the named ``picture`` of each of the ``photos``, in one file."""
+    """A prepared download: the named ``picture`` of each of the ``photos``, in one file.
+
+    With ``share``, it is a download link, whose ``id`` is the SHA-256 of its secret.
+    """
 
     id: str = Field(alias="_id")
     photos: tuple[str, ...]
     picture: str
     expires_at: datetime
-    owner_hash: str | None = None  # set if an owner's token has prepared the download
+    owner_hash: str | None = None  # the owner of the token or the share, for erasure
     only_public: bool = False  # its terms had public=true
+    filename: str | None = None  # the name of the ZIP file
+    share: str | None = None
+    first_etag: str | None = None  # the ETag of a link's ZIP file when the link was made
 
 
 class StoredToken(BaseModel, frozen=True, populate_by_name=True):
@@ -213,8 +219,8 @@ class MongoDownloads:
     async def add(self, download: Download) -> None:
         with client.mongo_errors():
             await self._collection.insert_one(download.model_dump(by_alias=True))
-        if download.owner_hash:
-            own = {"owner_hash": download.owner_hash}
+        if download.owner_hash and not download.share:
+            own = {"owner_hash": download.owner_hash, "share": None}
             await client.keep_newest(self._collection, own, "expires_at", MAX_DOWNLOADS_PER_OWNER)
 
     async def find(self, download_id: str) -> Download | None:

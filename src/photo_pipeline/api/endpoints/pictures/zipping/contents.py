@@ -10,7 +10,6 @@ from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import ExitStack, aclosing, suppress
 from dataclasses import dataclass
-from datetime import datetime
 from io import BytesIO
 from pathlib import PurePath
 from typing import BinaryIO, Final
@@ -23,9 +22,8 @@ from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.access.end_users.visible_fields import visible_message
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
 from photo_pipeline.api.endpoints.pictures.zipping.format import ZipWriter
-from photo_pipeline.api.endpoints.pictures.zipping.names import FileNames
+from photo_pipeline.api.endpoints.pictures.zipping.names import FileNames, file_name, file_time
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.uploads.file_names import without_extension
 from photo_pipeline.running.backoff import backoff_s
 from photo_pipeline.running.lifecycle import cancel_all
 from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs
@@ -89,7 +87,7 @@ class Zip:
     async def check(self) -> None:
         """Raise the error of the first photo if no photo has a picture."""
         first_error: errors.PhotoPipelineError | None = None
-        async for photo_id, photo in self._documents():
+        async for photo_id, photo in documents(self.photos, self.photo_ids):
             try:
                 await self.find(_existing(photo_id, photo))
             except _FATAL_ERRORS:
@@ -116,11 +114,13 @@ class Zip:
                     missing.append(member)
                     continue
                 with member.content:
-                    name = names.add(_name(member), member.photo.folder)
+                    extension = PurePath(member.file.name).suffix
+                    name = file_name(member.photo.filename, extension)
+                    name = names.add(name, member.photo.folder)
                     if member.file.is_stand_in:
                         stand_ins.append(name)
                     yield writer.begin(
-                        name, _time(member.photo), size=member.file.size, crc=member.crc
+                        name, file_time(member.photo), size=member.file.size, crc=member.crc
                     )
                     while chunk := await _next_chunk(member.content):
                         yield chunk
@@ -131,18 +131,11 @@ class Zip:
             yield text
         yield writer.end()
 
-    async def _documents(self) -> AsyncIterator[tuple[str, Photo | None]]:
-        for start in range(0, len(self.photo_ids), _BATCH_SIZE):
-            ids = self.photo_ids[start : start + _BATCH_SIZE]
-            photos = {photo.id: photo for photo in await self.photos.get_all(ids)}
-            for photo_id in ids:
-                yield photo_id, photos.get(photo_id)
-
     async def _members(self) -> AsyncGenerator[_OpenFile | _Missing, None]:
         """Yield each photo's file, or the reason why it is missing, in order."""
         reading = deque[asyncio.Task[_Prefetched]]()
         try:
-            async for photo_id, photo in self._documents():
+            async for photo_id, photo in documents(self.photos, self.photo_ids):
                 reading.append(asyncio.create_task(self._read_ahead(photo_id, photo)))
                 if len(reading) > MAX_READ_AHEAD:
                     yield await self._take_oldest(reading)
@@ -228,6 +221,17 @@ class Zip:
                 return buffer
 
 
+async def documents(
+    photos: ScopedPhotos, photo_ids: Sequence[str]
+) -> AsyncIterator[tuple[str, Photo | None]]:
+    """Yield each of *photo_ids* in order, with its status document if there is one."""
+    for start in range(0, len(photo_ids), _BATCH_SIZE):
+        ids = photo_ids[start : start + _BATCH_SIZE]
+        by_id = {photo.id: photo for photo in await photos.get_all(ids)}
+        for photo_id in ids:
+            yield photo_id, by_id.get(photo_id)
+
+
 async def _next_chunk(content: BinaryIO) -> bytes:
     if isinstance(content, BytesIO):
         return content.read(CHUNK_BYTES)
@@ -239,21 +243,6 @@ def _existing(photo_id: str, photo: Photo | None) -> Photo:
     if photo is None:
         raise errors.UnknownPhotoError(f"no photo {photo_id}")
     return photo
-
-
-def _time(photo: Photo) -> datetime:
-    """Return when *photo* was taken, possibly without a time zone; else when it was uploaded."""
-    return datetime.fromisoformat(photo.taken_at) if photo.taken_at else photo.created_at
-
-
-def _name(opened: _OpenFile) -> str:
-    """Return the name of the upload, with the extension of the picture."""
-    extension = PurePath(opened.file.name).suffix
-    name = opened.photo.filename
-    if name.lower().endswith(extension.lower()):
-        return name
-    stem = without_extension(name).rstrip(". ") or "photo"
-    return stem + extension
 
 
 def _remarks(missing: Sequence[_Missing], stand_ins: Sequence[str], total: int) -> bytes:

@@ -1,8 +1,10 @@
 """Stream a ZIP file, without compression (PKWARE, APPNOTE.TXT 6.3.10).
 
 The size and checksum of each file precede its bytes, because macOS looks for them there. ZIP64 is
-used only where a number needs it, because some programs do not support it. ``zipfile`` and
-zipstream-ng write the sizes last; stream-zip writes them first, but brings 20 MB of pycryptodome.
+used only where a number needs it, because some programs do not support it.
+
+``zipfile`` computes each checksum from the file's bytes, and takes no stored one. A download link
+would then have to read all files to send its last bytes, the central directory.
 
 Each record begins with a signature of four bytes, "PK" and its type. In the ``struct`` formats,
 H, L and Q are unsigned integers of 2, 4 and 8 bytes. Numbers such as 4.3.7 are APPNOTE sections.
@@ -41,15 +43,15 @@ class ZipWriter:
     """The state of a ZIP file: its length and its central directory."""
 
     def __init__(self) -> None:
-        self._length = 0
+        self.length = 0  # without the central directory
         self._directory = bytearray()
         self._files = 0
 
     def begin(self, name: str, at: datetime, *, size: int, crc: int) -> bytes:
         """Return the local header for the *size* bytes of a file, which must follow."""
-        entry = _ZipEntry(name.encode(), at, size, crc, offset=self._length)
+        entry = _ZipEntry(name.encode(), at, size, crc, offset=self.length)
         header = _local_header(entry)
-        self._length += len(header) + size
+        self.length += len(header) + size
         self._directory += _directory_header(entry)
         self._files += 1
         return header
@@ -57,7 +59,7 @@ class ZipWriter:
     def end(self) -> bytes:
         """Return the central directory, which ends the ZIP file."""
         size = len(self._directory)
-        offset = self._length
+        offset = self.length
         zip64_end = b""
         if self._files >= _MAX_UINT16 or max(size, offset) >= _MAX_UINT32:
             zip64_end = _zip64_end_record(self._files, size, offset)

@@ -1,10 +1,14 @@
-"""Name the files in a ZIP so that every system can unpack it."""
+"""Name the files in a ZIP so that every system can unpack it, and date them."""
 
 import re
 from collections import Counter
+from datetime import datetime
 from pathlib import PurePosixPath
 from typing import Final
 from unicodedata import normalize
+
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.uploads.file_names import without_extension
 
 _FORBIDDEN: Final = re.compile(r'[<>:"/\\|?*\x00-\x1f\x7f]')
 _DEVICE: Final = re.compile(
@@ -17,6 +21,24 @@ _MAX_FOLDER_LENGTH: Final = 100  # UTF-16 code units, as Windows counts
 MAX_PATH: Final = 180
 """Windows allows 259 UTF-16 code units, which leaves 79 for the destination folder."""
 _MAX_NUMBER_LENGTH: Final = len(" (10000)")
+
+
+def file_name(uploaded_name: str, extension: str) -> str:
+    """Return the name of an upload, or else "photo", with the *extension* of its picture."""
+    if uploaded_name.lower().endswith(extension.lower()):
+        return uploaded_name
+    stem = without_extension(uploaded_name).rstrip(". ") or "photo"
+    return stem + extension
+
+
+def file_time(photo: Photo) -> datetime:
+    """Return when *photo* was taken, possibly without a time zone; else when it was uploaded."""
+    return datetime.fromisoformat(photo.taken_at) if photo.taken_at else photo.created_at
+
+
+def zip_name(name: str) -> str:
+    """Return *name* as a valid name for the ZIP file itself."""
+    return _sanitize(name if name.lower().endswith(".zip") else f"{name}.zip")
 
 
 class FileNames:

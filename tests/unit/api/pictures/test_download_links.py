@@ -1,0 +1,353 @@
+"""A download link needs no key, resumes, and has only what its share still shows."""
+
+import io
+from collections.abc import AsyncIterator, Awaitable, Callable
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from typing import Any
+from zipfile import ZipFile
+
+import pytest
+from aiohttp import ClientPayloadError
+
+from photo_pipeline.api.access.end_users.owner_slots import Limit
+from photo_pipeline.api.endpoints.pictures import download_links
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.storage.mongo.access import credentials
+from support.watermarked_site import WatermarkedSite, grey_photo, watermarked_site
+
+pytestmark = pytest.mark.mongodb
+
+RESIZE = {"sizes": [64], "delivery": True}
+PRESETS = {
+    "default": {"resize": RESIZE, "watermark": False},
+    "proof": {"resize": RESIZE | {"sizes": [640]}, "watermark": {"unmarked": "withheld"}},
+    "without": {"resize": {"sizes": [64]}, "watermark": False},
+}
+FOLDER = "Smith wedding"
+NAMES = ["a.jpg", "b.jpg", "c.jpg"]
+COVER = {"regions": [[0, 0, 0.5, 0.5]]}
+
+
+@dataclass
+class Shoot:
+    """Three private photos, and a share that shows them to guests."""
+
+    site: WatermarkedSite
+    ids: list[str]
+    share: dict[str, Any]
+
+    async def add(self, **fields: str) -> str:
+        fields = {"owner": "ada", "folder": FOLDER, "private": "true"} | fields
+        data = grey_photo((300 + 20 * len(self.ids), 200))
+        status, accepted = await self.site.key.upload(data, **fields)
+        assert status == 202, accepted
+        await self.run()
+        return str(accepted["id"])
+
+    async def run(self) -> None:
+        await self.site.services.background.drain(60)
+        await self.site.world.run()
+
+    async def new_share(self, view: str = "guest") -> Any:
+        body = {"owner": "ada", "folder": FOLDER, "view": view}
+        return await self.site.key.json("/shares", "POST", 201, json=body)
+
+    async def prepare(self, status: int = 201, **fields: Any) -> Any:
+        body = {"share": self.share["id"], "photos": {"ids": self.ids}} | fields
+        return await self.site.key.json("/downloads", "POST", status, json=body)
+
+    async def link(self, **fields: Any) -> str:
+        return str((await self.prepare(**fields))["url"])
+
+    async def get(self, url: str, **headers: str) -> tuple[int, Any, bytes]:
+        headers = {name.replace("_", "-"): value for name, value in headers.items()}
+        async with self.site.visitor.request("GET", url, headers=headers) as response:
+            return response.status, response.headers, await response.read()
+
+    async def names(self, url: str) -> list[str]:
+        status, _, data = await self.get(url)
+        assert status == 200, data
+        with ZipFile(io.BytesIO(data)) as files:
+            assert files.testzip() is None
+            return files.namelist()
+
+    async def call(self, method: str, path: str, **body: Any) -> None:
+        """Send a request about the second photo, or about the share."""
+        path = path.format(id=self.ids[1], share=self.share["id"])
+        assert await self.site.key.status(path, method, json=body or None) < 300
+
+
+@pytest.fixture
+async def shoot() -> AsyncIterator[Shoot]:
+    async with watermarked_site(PRESETS) as site:
+        shoot = Shoot(site, [], {})
+        for name in NAMES:
+            shoot.ids.append(await shoot.add(filename=name))
+        shoot.share = await shoot.new_share()
+        yield shoot
+
+
+async def test_link_needs_no_key_and_has_the_delivered_files(shoot: Shoot) -> None:
+    prepared = await shoot.prepare(filename='Für "Smith"')
+
+    status, headers, data = await shoot.get(prepared["url"])
+
+    assert (status, prepared["photos"]) == (200, 3)
+    assert prepared["expires_at"] == shoot.share["expires_at"]
+    assert headers["Content-Length"] == str(len(data))
+    assert (headers["Accept-Ranges"], headers["Cache-Control"]) == ("bytes", "private, no-store")
+    assert headers["Content-Disposition"].endswith("UTF-8''F%C3%BCr%20_Smith_.zip")
+    files = ZipFile(io.BytesIO(data))
+    assert files.namelist() == NAMES
+    for photo_id, name in zip(shoot.ids, NAMES, strict=True):
+        async with shoot.site.key.request("GET", f"/photos/{photo_id}/delivery") as response:
+            assert files.read(name) == await response.read()
+    async with shoot.site.visitor.request("HEAD", prepared["url"]) as head:
+        for name in ("Content-Length", "ETag", "Accept-Ranges", "Cache-Control"):
+            assert head.headers[name] == headers[name]
+    assert (await shoot.get(prepared["url"], If_None_Match=headers["ETag"]))[0] == 304
+
+
+async def test_only_the_secret_in_the_query_opens_it(shoot: Shoot) -> None:
+    url = await shoot.link()
+    path, _, secret = url.partition("?secret=")
+    link_id = path.split("/")[2]
+    prepared = await shoot.site.key.json(
+        "/downloads", "POST", 201, json={"photos": {"owner": "ada"}}
+    )
+    ada = await shoot.site.key.token("ada")
+
+    for wrong in (path, f"{url}0", f"{path}?secret={link_id}", f"{prepared['url']}/zip"):
+        assert await shoot.site.visitor.status(wrong) == 404, wrong
+    for caller in (shoot.site.key, ada):
+        assert await caller.status(f"/downloads/{link_id}") == 404
+    stored = await shoot.site.services.stores.downloads.find(link_id)
+    assert stored
+    assert secret not in stored.model_dump_json()
+
+
+async def test_only_a_key_makes_a_link(shoot: Shoot) -> None:
+    key = shoot.site.key
+    body = {"share": shoot.share["id"], "photos": {"ids": shoot.ids}}
+    guest = replace(key, secret=shoot.share["token"])
+
+    for caller, expected in (
+        (guest, 403),
+        (await key.token("ada"), 403),
+        (shoot.site.visitor, 401),
+    ):
+        assert await caller.status("/downloads", "POST", json=body) == expected
+    assert await key.status("/downloads?view=visitor", "POST", json=body) == 403
+    assert await key.status("/photos/download", "POST", json=body) == 400
+
+
+async def test_guest_gets_the_file_in_no_other_way(shoot: Shoot) -> None:
+    guest = replace(shoot.site.key, secret=shoot.share["token"])
+    page = await guest.json("/photos")
+    (rendition,) = page["items"][0]["renditions"]
+
+    assert "delivery" not in str(page)
+    assert await shoot.site.visitor.status(rendition["url"].replace("/64?", "/delivery?")) == 403
+    assert await guest.status(f"/photos/{shoot.ids[0]}/delivery") == 403
+
+
+async def test_nothing_is_left_out_silently(shoot: Shoot) -> None:
+    cases = [
+        (await shoot.add(folder=f"{FOLDER}/rejects"), 404, "unknown_photo"),
+        (await shoot.add(owner="bob"), 404, "unknown_photo"),
+        ("no id", 404, "unknown_photo"),
+        (await shoot.add(preset="without"), 404, "unknown_rendition"),
+        (await shoot.add(preset="proof"), 403, "withheld"),
+    ]
+    for photo_id, status, code in cases:
+        assert (await shoot.prepare(status, photos={"ids": [*shoot.ids, photo_id]}))["code"] == code
+    assert (await shoot.prepare(400, picture="original"))["code"] == "invalid_request"
+    assert (await shoot.prepare(404, share=""))["code"] == "unknown_share"
+    assert "the whole share" in (await shoot.prepare(400, photos={}))["detail"]
+
+
+async def test_terms_select_within_the_share(shoot: Shoot) -> None:
+    await shoot.add(folder=f"{FOLDER}/rejects", caption="cake")
+    await shoot.add(owner="bob", caption="cake")
+    await shoot.add(filename="cake.jpg", caption="cake")
+
+    everything = await shoot.link(photos={}, all=True, picture="delivery")
+
+    assert sorted(await shoot.names(everything)) == [*NAMES, "cake.jpg"]
+    assert await shoot.names(await shoot.link(photos={"q": "cake"})) == ["cake.jpg"]
+    assert (await shoot.prepare(404, photos={"owner": "bob"}))["code"] == "unknown_photo"
+
+
+async def test_visitors_get_no_file_names(shoot: Shoot) -> None:
+    for _ in range(2):
+        await shoot.add(private="false", filename="Mary Smith.jpg")
+    share = await shoot.new_share("visitor")
+
+    url = await shoot.link(share=share["id"], photos={}, all=True)
+
+    assert await shoot.names(url) == ["photo.jpg", "photo (2).jpg"]
+
+
+async def test_every_range_has_the_bytes_of_the_whole_file(shoot: Shoot) -> None:
+    url = await shoot.link()
+    _, _, whole = await shoot.get(url)
+    second = ZipFile(io.BytesIO(whole)).infolist()[1].header_offset
+    edges = [0, 1, second - 1, second, second + 35, second + 99, len(whole) - 22, len(whole) - 1]
+
+    for index, first in enumerate(edges):
+        for last in edges[index:]:
+            status, headers, part = await shoot.get(url, Range=f"bytes={first}-{last}")
+            assert (status, part) == (206, whole[first : last + 1])
+            assert headers["Content-Range"] == f"bytes {first}-{last}/{len(whole)}"
+    assert (await shoot.get(url, Range=f"bytes={len(whole)}-"))[0] == 416
+
+
+async def test_resuming_reads_only_the_remaining_bytes(
+    shoot: Shoot, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    url = await shoot.link()
+    _, _, whole = await shoot.get(url)
+    directory = whole.index(b"PK\1\2")
+    last = (await shoot.site.services.stores.photos.get(shoot.ids[2])).delivery
+    assert last
+    blobs = shoot.site.world.blobs
+    fetch = blobs.fetch
+    reads = []
+    monkeypatch.setattr(blobs, "fetch", lambda *read: reads.append(read) or fetch(*read))
+
+    _, _, rest = await shoot.get(url, Range=f"bytes={directory - 10}-")
+
+    assert rest == whole[directory - 10 :]
+    assert reads == [(last.key, last.bytes - 10, last.bytes)]
+
+
+async def test_changed_zip_resumes_only_with_its_own_etag(shoot: Shoot) -> None:
+    url = await shoot.link()
+    _, first_headers, first = await shoot.get(url)
+    await shoot.call("DELETE", "/photos/{id}")
+
+    status, headers, changed = await shoot.get(url, Range="bytes=100-")
+
+    assert status == 200
+    assert b"b.jpg" not in changed
+    assert (await shoot.get(url, Range="bytes=100-", If_Range=first_headers["ETag"]))[2] == changed
+    resumed = await shoot.get(url, Range="bytes=100-", If_Range=headers["ETag"])
+    assert (resumed[0], resumed[2]) == (206, changed[100:])
+    await shoot.call("POST", "/photos/{id}/restore")
+    await shoot.run()
+    assert (await shoot.get(url, Range="bytes=100-"))[2] == first[100:]
+
+
+async def test_link_without_any_photo_is_an_error(shoot: Shoot) -> None:
+    url = await shoot.link(photos={"ids": [shoot.ids[1]]})
+    await shoot.call("DELETE", "/photos/{id}")
+
+    assert (await shoot.site.visitor.json(url, status=404))["code"] == "unknown_photo"
+
+
+async def replace_original(shoot: Shoot) -> None:
+    assert await shoot.site.key.replace_file(shoot.ids[1], grey_photo((200, 300))) == 202
+    await shoot.run()
+
+
+async def expire(shoot: Shoot) -> None:
+    past = {"$set": {"expires_at": utc_now() - timedelta(seconds=1)}}
+    await shoot.site.world.photos.database["shares"].update_many({}, past)
+
+
+async def remove_key(shoot: Shoot) -> None:
+    former_key = {"$set": {"issuer": "removed"}}
+    await shoot.site.world.photos.database["shares"].update_many({}, former_key)
+
+
+Event = Callable[[Shoot], Awaitable[None]]
+
+
+def request(method: str, path: str, **body: Any) -> Event:
+    return lambda shoot: shoot.call(method, path, **body)
+
+
+WITHOUT_SECOND = ["a.jpg", "c.jpg"]
+EVENTS: dict[str, tuple[Event, list[str] | None]] = {
+    "report": (request("POST", "/photos/{id}/reports", hold=True), WITHOUT_SECOND),
+    "rejection": (request("POST", "/review/{id}", verdict="reject"), WITHOUT_SECOND),
+    "hiding": (request("PATCH", "/photos/{id}", private=True), WITHOUT_SECOND),
+    "trash": (request("DELETE", "/photos/{id}"), WITHOUT_SECOND),
+    "move": (request("PATCH", "/photos/{id}", folder="rejects"), WITHOUT_SECOND),
+    "transfer": (request("PATCH", "/photos/{id}", owner="bob"), WITHOUT_SECOND),
+    "cover": (request("POST", "/photos/{id}/cover", **COVER), WITHOUT_SECOND),
+    "crop": (request("PATCH", "/photos/{id}", edit={"crop": [0, 0, 0.5, 0.5]}), WITHOUT_SECOND),
+    "stricter preset": (request("POST", "/photos/{id}/reprocess", preset="proof"), WITHOUT_SECOND),
+    "replacement": (replace_original, ["a.jpg", "new.jpg", "c.jpg"]),
+    "closing": (request("DELETE", "/shares/{share}"), None),
+    "expiry": (expire, None),
+    "ban": (request("PUT", "/owners/ada", max_per_day=0), None),
+    "erasure": (request("DELETE", "/owners/ada"), None),
+    "removed key": (remove_key, None),
+}
+"""What ends access, and the files that the link has afterwards, or None if it has ended."""
+
+
+@pytest.mark.parametrize("name", EVENTS)
+async def test_takedown_breaks_a_download_before_the_next_file(
+    shoot: Shoot, monkeypatch: pytest.MonkeyPatch, name: str
+) -> None:
+    event, remaining = EVENTS[name]
+    url = await shoot.link()
+    _, _, whole = await shoot.get(url)
+    blobs = shoot.site.world.blobs
+    fetch = blobs.fetch
+
+    async def fetch_and_take_down(*read: Any) -> AsyncIterator[tuple[bytes, int]]:
+        monkeypatch.setattr(blobs, "fetch", fetch)
+        async for chunk in fetch(*read):
+            yield chunk
+        await event(shoot)
+
+    monkeypatch.setattr(blobs, "fetch", fetch_and_take_down)
+    received = bytearray()
+    async with shoot.site.visitor.request("GET", url) as response:
+        with pytest.raises(ClientPayloadError):  # noqa: PT012
+            async for chunk in response.content.iter_any():
+                received += chunk
+
+    second_file = ZipFile(io.BytesIO(whole)).infolist()[1]
+    assert whole[: second_file.header_offset].startswith(received)
+    if remaining is None:
+        assert (await shoot.site.visitor.json(url, status=404))["code"] == "unknown_download"
+    else:
+        assert await shoot.names(url) == remaining
+
+
+async def test_covered_photo_returns_without_its_name(shoot: Shoot) -> None:
+    url = await shoot.link()
+
+    await shoot.call("POST", "/photos/{id}/cover", **COVER)
+    await shoot.run()
+
+    assert await shoot.names(url) == ["a.jpg", "photo.jpg", "c.jpg"]
+
+
+async def test_links_and_prepared_downloads_do_not_displace_each_other(
+    shoot: Shoot, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(credentials, "MAX_DOWNLOADS_PER_OWNER", 1)
+    ada = await shoot.site.key.token("ada")
+    links = [await shoot.link(), await shoot.link()]
+
+    prepared = await ada.json("/downloads", "POST", 201, json={"photos": {}, "filename": "mine"})
+
+    for url in links:
+        assert await shoot.names(url) == NAMES
+    async with ada.request("GET", prepared["url"]) as response:
+        assert response.content_disposition.filename == "mine.zip"
+
+
+async def test_link_counts_among_the_streams_of_its_owner(
+    shoot: Shoot, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    url = await shoot.link()
+    monkeypatch.setattr(download_links, "STREAMS", Limit("streams and downloads", 0))
+
+    assert (await shoot.site.visitor.json(url, status=503))["code"] == "overloaded"
