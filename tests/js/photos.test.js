@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { applyChange, forgetHidden, hide, merge, photos } from "#page/service/photos.js";
+import { applyChange, forgetUnknown, hide, merge, photos } from "#page/service/photos.js";
 
 test("a late response does not bring a deleted photo back", () => {
   globalThis.requestAnimationFrame ??= () => 1;
@@ -17,7 +17,7 @@ test("a restore brings the same photo back, and a late deletion event does not r
   const data = { id, status: "done", revision: 8, created_at: "2026-12-26T05:00:00Z", renditions: [], stages: [] };
   const photo = merge(data);
   hide([id]);
-  forgetHidden(id, 9);
+  forgetUnknown(id, 9);
   assert.equal(merge(data).status, "deleted");
   assert.equal(merge({ ...data, revision: 10 }), photo);
   applyChange(photo, { type: "photo.deleted", revision: 9 });

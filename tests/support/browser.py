@@ -118,6 +118,14 @@ async def violations(page: Page, *, within: str | None = None) -> list[str]:
     return found
 
 
+async def sign_in(page: Page, url: str, secret: str) -> None:
+    """Sign in at *url* with a key or a token, and wait until the cookie is set."""
+    await page.goto(f"{url}/#/sign-in")
+    await page.get_by_label("API key or token").fill(secret)
+    await page.keyboard.press("Enter")
+    await expect(page.get_by_label("API key or token")).to_be_hidden()
+
+
 async def sign_out(page: Page) -> None:
     """Choose Sign out in the account menu."""
     await page.get_by_role("button", name="Account:").click()

@@ -4,7 +4,7 @@ import re
 
 from playwright.async_api import Page, expect
 
-from support.browser import DEADLINE_MS, Seen, drop, violations
+from support.browser import DEADLINE_MS, Seen, drop, sign_in, violations
 from support.gallery import gallery
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
@@ -13,12 +13,6 @@ from support.servers.processes import NO_TRASH, Fleet
 CAT = SAMPLES / "cat-small.jpg"
 TILES = ".tile.ready .caption"
 WITH_KEYS = {"PHOTO_API_KEYS": KEYS}
-
-
-async def _sign_in(page: Page, caller: Caller) -> None:
-    await page.goto(f"{caller.url}/#/sign-in")
-    await page.get_by_label("API key or token").fill(caller.secret)
-    await page.keyboard.press("Enter")
 
 
 async def _check_rejected_photo(page: Page, owner: Caller, operator: Caller) -> None:
@@ -60,7 +54,7 @@ async def test_token_opens_its_owners_gallery(
         await grace.upload(CAT.read_bytes(), filename="grace.jpg")
         urls: list[str] = []
         page.on("request", lambda request: urls.append(request.url))
-        await _sign_in(page, ada)
+        await sign_in(page, ada.url, ada.secret)
         await expect(page.get_by_role("heading", name="Drop photos anywhere")).to_be_visible()
         await drop(page, [CAT])
         await expect(tiles).to_have_text([CAT.name], timeout=DEADLINE_MS)
@@ -113,7 +107,7 @@ async def test_token_opens_its_owners_gallery(
         await _check_rejected_photo(page, ada, operator)
         await ada.upload(CAT.read_bytes(), filename="ada.jpg")
         assert [url for url in urls if "/owners" in url] == []
-        await _sign_in(page, operator)
+        await sign_in(page, operator.url, operator.secret)
         await expect(tiles).to_have_text(["ada.jpg", "grace.jpg"])
         await _check_filter_by_owner(page)
 

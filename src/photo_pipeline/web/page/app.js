@@ -15,7 +15,7 @@ import { onKeyNeeded } from "./service/api.js";
 import { alarmCount, counts, followCounts, onCounts } from "./service/counts.js";
 import { listOf } from "./service/lists.js";
 import { readPresets } from "./service/presets.js";
-import { isOutdated, may, notice, readSession, tokenOwner } from "./service/session.js";
+import { checkUser, followUser, isOutdated, may, notice, readSession, tokenOwner } from "./service/session.js";
 import { connect, connectionCount, onStream } from "./service/stream.js";
 import { reportBatch } from "./uploads/batches.js";
 import { acceptDrops, choose, openMenu } from "./uploads/choose.js";
@@ -36,7 +36,6 @@ import { UploadsView } from "./views/upload/uploads.js";
 const content = document.getElementById("content");
 /** @type {{name?: string, id?: string}} */
 let view = {};
-let scrolled = 0; // in the gallery
 
 /* Routes: #/photos, #/uploads and #/review, each also with /ID; #/operations, #/trash, #/sign-in.
    Filters follow a "?". */
@@ -62,13 +61,15 @@ function route() {
   const isHidden = tokenOwner() && ["operations", "review"].includes(section);
   const SectionView = (!isHidden && VIEWS[section]) || MissingView;
   const View = name === "photo" ? PhotoView : SectionView;
-  if (view.name === "photos" && name !== "photos") scrolled = window.scrollY;
   const before = view;
   view = { name, id };
   // Every route starts afresh, except that the photo view stays from one photo to the next, and so does its focus.
   const isNextPhoto = name === "photo" && before.name === "photo" && id !== before.id;
   const restoreFocus = rememberFocus(content);
-  if (!isNextPhoto) render(null, content);
+  if (!isNextPhoto) {
+    render(null, content);
+    window.scrollTo(0, 0); // the gallery restores its own position
+  }
   document.body.dataset.view = name;
   showUploadButton(); // the language or the user may have changed
   showAccount();
@@ -77,8 +78,6 @@ function route() {
     else link.removeAttribute("aria-current");
   }
   render(h(View, { query, id: id && decodeURIComponent(id) }), content);
-  // Restore the scroll position of the gallery.
-  if (before.name !== name) window.scrollTo(0, name === "photos" ? scrolled : 0);
   dispatchEvent(new Event("scroll")); // render the tiles before one gets the focus
   if (before.name === name && before.id === id) restoreFocus();
   const focused = /** @type {HTMLElement} */ (document.activeElement);
@@ -119,8 +118,10 @@ const showDisconnected = (at) =>
 
 async function showConnected() {
   render(null, line);
-  // The service may have been upgraded while the connection was down.
-  if (connectionCount() === 1 || !(await isOutdated())) return;
+  if (connectionCount() === 1) return;
+  // While the connection was down, the cookie may have changed, or the service may have been upgraded.
+  checkUser();
+  if (!(await isOutdated())) return;
   const reload = button(t("frame.reload"), { kind: "plain", onClick: () => location.reload() });
   render([icon("again"), h("span", {}, t("frame.outdated")), reload], line);
 }
@@ -164,6 +165,7 @@ async function start() {
   onCounts(showCounts);
   onStream("cut", showDisconnected);
   onStream("connected", showConnected);
+  followUser();
   await readFirst();
   document.getElementById("advice").append(notice());
   if (may("read")) connect();

@@ -7,9 +7,8 @@ import { fetchJson } from "./api.js";
 import { asTerms, readChosen } from "./chosen.js";
 import { now } from "./clock.js";
 import { beginJob, followJob, stopJob } from "./jobs.js";
-import { forget, forgetHidden, hide, listen, refresh, reveal, stillHidden } from "./photos.js";
+import { forget, hide, listen, refresh, reveal, stillHidden } from "./photos.js";
 import { may, trashMs } from "./session.js";
-import { onStream } from "./stream.js";
 
 export const UNDO_WINDOW_S = 30;
 const MARGIN_MS = 500; // for the latency of a request
@@ -216,9 +215,4 @@ listen((changed) => {
   if (ids.length === trashed.n) return;
   trashed = ids.length ? { ...trashed, ids, n: ids.length } : null;
   emit("changed");
-});
-
-/** A photo that is hidden is unknown to the stream. */
-onStream("unknown", ({ type, photo_id: id, revision }) => {
-  if (type === "photo.deleted") forgetHidden(id, revision);
 });

@@ -1,15 +1,18 @@
-// Lists of photos, by upload time or by date taken, read page by page and kept up to date. A list outlives its view.
+// The list of photos that a search finds, by upload time or by date taken, read page by page and kept up to date.
+// There is one list at a time. It outlives its view, and follows every change until another search replaces it.
 
-import { fetchJson } from "./api.js";
-import { inProgress, listen, merge, report, unsent } from "./photos.js";
-import { excludes } from "./words.js";
+import { fetchJson, onKeyNeeded } from "./api.js";
+import { idAfter } from "./ids.js";
+import { Membership } from "./membership.js";
+import { listen, merge, report, unsent } from "./photos.js";
+import { batched, oneAtATime } from "./reads.js";
 
 const PAGE = 200;
-const MAX_QUERY_IDS = 100;
-const KEPT_LISTS = 4;
-const REFRESH_DELAY_MS = 2000;
+const UPDATE_DELAY_MS = 1000; // batches many changes
+const RETRY_MS = 5000;
 
-const lists = new Map(); // query: list
+/** @type {List} */
+let current;
 
 /** The route of the gallery with *filters* ({kind, value}). */
 export const galleryUrl = (filters) =>
@@ -24,8 +27,6 @@ function parameter({ kind, value }) {
   return [kind, begin.toISOString()];
 }
 
-const isVisibility = ({ kind, value }) => kind === "public" && ["true", "false"].includes(value);
-
 const SEVERAL = ["label", "color"]; // a photo has several of these, and one of everything else
 
 /** Convert *filters* to a query. Every label and every colour narrows it. */
@@ -38,23 +39,21 @@ export function queryOf(filters) {
 /** Asks for a quick response: in a large library, a page may then be short or empty. */
 export const PARTIAL = ["partial", "true"];
 
-/** The cached list for *filters*, or a new one, for the view at *url*. */
+/** The list for *filters*, for the view at *url*. */
 export function listOf(filters, url = galleryUrl(filters)) {
   const query = queryOf(filters);
-  const key = query.toString();
-  const list = lists.get(key) ?? new List(query, filters);
-  list.url = url;
-  lists.delete(key);
-  lists.set(key, list);
-  if (lists.size > KEPT_LISTS) lists.delete(lists.keys().next().value);
-  return list;
+  if (current?.key !== query.toString()) current = new List(query, filters);
+  current.url = url;
+  return current;
 }
 
 /** The list that was shown last, which defines the neighbours of a photo. */
-export const currentList = () => [...lists.values()].at(-1);
+export const currentList = () => current;
 
-/** Drop the cached lists, for example after signing in. */
-export const forgetLists = () => lists.clear();
+/** Let the next view read its list again. */
+export function forgetList() {
+  current = undefined;
+}
 
 /** The sort key by date taken. The space puts photos without a date last. */
 const takenKey = (photo) => `${photo.taken_at ?? ""} ${photo.id ?? photo.order}`;
@@ -64,8 +63,8 @@ export class List {
   /** @type {Photo[]} */
   photos = [];
   gaps = [{ above: null, below: null }]; // unread ranges: after `above` (or the start), before `below` (or the end)
-  counted = null; // a promise, if there are more than a page
-  total = null; // with filters: how many there were when the list was read, unless too many to count
+  total = null; // with filters and more than a page: how many there are, unless too many to count
+  counted = () => {}; // is called when `total` has changed
   error = null;
   url; // of the view that showed this list last
   byTaken; // such a list is only read from its start, so its one gap is at the end
@@ -73,23 +72,26 @@ export class List {
   #filters;
   #reading = null;
   #listed = new Set();
-  #deleted = new Set(); // photos that would be listed: a deletion can be undone
+  #beyond = new Set(); // photos that match, but that the pages have not reached
   #dates = new Map(); // photo: the date taken by which it was sorted
-  #due = 0;
-  #unchecked = new Set(); // listed photos that have changed, and may now have an excluded word
-  #excluded = new WeakMap(); // photo: the revision in which it had such a word
+  #membership;
+  #hasPage = false;
+  #mayHaveMissed = false; // changes before the stream began
   #oldestFirst;
   #everything; // whether all photos are listed
-  #isLocal; // whether the list needs no request to decide if a photo belongs to it
 
   constructor(query, filters) {
     this.#query = query;
     this.#filters = filters;
+    this.#membership = new Membership(query, filters);
     this.#oldestFirst = query.get("order") === "oldest";
     this.byTaken = query.get("order") === "taken";
     this.#everything = filters.every(({ kind }) => kind === "order");
-    this.#isLocal = filters.every((filter) => filter.kind === "order" || isVisibility(filter));
-    if (this.#everything && !this.#oldestFirst) this.add([...unsent]);
+    if (this.#everything) this.#place([...unsent]);
+  }
+
+  get key() {
+    return this.#query.toString();
   }
 
   /** The search terms, as jobs take them. */
@@ -107,17 +109,17 @@ export class List {
     return this.#listed.has(photo);
   }
 
-  /** Whether a photo has got a word that the search excludes. */
-  isExcluded(photo) {
-    return this.#excluded.has(photo) && this.#excluded.get(photo) === photo.revision;
+  /** Whether the search is known not to find a photo. */
+  excludes(photo) {
+    return this.#membership.excludes(photo);
   }
 
-  /** Whether the list is loaded as far as this photo. */
+  /** Whether the list is loaded as far as this photo. Before the first page, the newest photos are welcome. */
   covers(photo) {
-    if (this.byTaken) return this.gaps.every(({ above }) => above && takenKey(photo) >= takenKeyOfCursor(above));
     const { order } = photo;
-    const last = this.photos.at(-1)?.order;
-    return this.complete || (this.#oldestFirst ? order < last : order > (last ?? ""));
+    if (this.byTaken) return this.gaps.every(({ above }) => above && takenKey(photo) >= takenKeyOfCursor(above));
+    if (this.#oldestFirst) return this.gaps.every(({ above }) => above && order <= above);
+    return this.gaps.every(({ above, below }) => order >= (above ?? "") || (below && order < below));
   }
 
   /** Read the next page; resolve when it has arrived and *ready* has resolved. Errors are kept in `error`. */
@@ -133,7 +135,7 @@ export class List {
   /** Read the photos after a cursor. Unread newer ones stay a gap. */
   async reach(cursor) {
     if (this.#oldestFirst) return;
-    await this.#reading;
+    while (this.#reading) await this.#reading;
     const gap = this.gaps.find(({ above, below }) => (!above || above > cursor) && (!below || below < cursor));
     if (!gap) return;
     await this.#once(async () => {
@@ -144,23 +146,43 @@ export class List {
     });
   }
 
+  /** Read the list as far as *photo*, or to where it would be. Errors are kept in `error`. */
+  async readUpTo(photo) {
+    if (!this.#hasPage) await this.more();
+    if (!this.byTaken && !this.#oldestFirst) return this.error || this.reach(idAfter(photo.order, 1n));
+    while (!this.error && !this.covers(photo)) await this.more();
+  }
+
   async #down(gap, ready) {
-    const next = await this.#read(gap.above, ready);
+    const query = this.#pageQuery(PAGE);
+    if (gap.above) query.set("cursor", gap.above);
+    const [{ items, next_cursor: next }] = await Promise.all([fetchJson(`/photos?${query}`), ready]);
+    if (!gap.above && next && this.#filters.length) this.#count();
     gap.above = next;
     if (!next || next <= gap.below) this.#close(gap);
+    this.#take(items);
   }
 
   async #up(gap) {
     const query = this.#pageQuery(PAGE, ["order", "oldest"], ["cursor", gap.below]);
     const page = await fetchJson(`/photos?${query}`);
-    this.add(page.items.map(merge));
     gap.below = page.next_cursor;
     if (!gap.below || gap.below >= gap.above) this.#close(gap);
+    this.#take(page.items);
   }
 
   #close(gap) {
     this.gaps = this.gaps.filter((other) => other !== gap);
-    if (this.#everything && this.complete) this.add([...unsent]);
+  }
+
+  /** List the *items* of a page, and return their photos. The stream may have changed some since the page was read. */
+  #take(items) {
+    const found = items.map(merge);
+    found.forEach((photo, n) => this.#membership.record(photo, items[n].revision, true));
+    this.#hasPage = true;
+    this.#insert(found.filter((photo) => this.#membership.includes(photo)));
+    this.follow([...found, ...this.#beyond]);
+    return found;
   }
 
   /** Read one page at a time. */
@@ -183,25 +205,23 @@ export class List {
     return new URLSearchParams([...this.#query, ["limit", limit], ...more, PARTIAL]);
   }
 
-  async #read(cursor, ready) {
-    const query = this.#pageQuery(PAGE);
-    if (cursor) query.set("cursor", cursor);
-    const [page] = await Promise.all([fetchJson(`/photos?${query}`), ready]);
-    if (!cursor && page.next_cursor && this.#filters.length) this.counted = this.#count();
-    this.add(page.items.map(merge));
-    return page.next_cursor;
-  }
-
   /** Counting many photos takes longer than listing the first page. */
-  async #count() {
+  #count = oneAtATime(async () => {
     const query = this.#pageQuery(1, ["count", "true"]);
-    ({ total: this.total } = await fetchJson(`/photos?${query}`).catch(() => this));
+    const { total = null } = await fetchJson(`/photos?${query}`).catch(() => this);
+    if (total === this.total) return;
+    this.total = total;
+    this.counted();
+  });
+
+  /** List photos that are known to match. */
+  add(photos) {
+    for (const photo of photos) this.#membership.record(photo, photo.revision, true);
+    this.#insert(photos.filter(({ status }) => status !== "deleted"));
   }
 
-  /** Insert photos in sort order. */
-  add(some) {
-    for (const photo of some) if (photo.status === "deleted") this.#deleted.add(photo);
-    const fresh = some.filter((photo) => !this.#listed.has(photo) && photo.status !== "deleted");
+  #insert(photos) {
+    const fresh = [...new Set(photos)].filter((photo) => !this.#listed.has(photo));
     if (!fresh.length) return;
     fresh.forEach((photo) => this.#listed.add(photo));
     this.#sort([...this.photos, ...fresh]);
@@ -217,86 +237,70 @@ export class List {
   }
 
   /** Remove changed photos that no longer match, and add those that now do. */
-  follow(changed) {
+  follow([...changed]) {
+    this.#place(changed);
+    this.#membership.notice(changed);
+    this.#updateSoon();
+  }
+
+  #place(photos) {
     // The first stage reads the date taken, so a new photo moves, possibly beyond what is loaded.
     const isMoved = (photo) => this.#dates.has(photo) && this.#dates.get(photo) !== photo.taken_at;
-    const isGone = (photo) =>
-      photo.status === "deleted" || !this.#matches(photo) || (isMoved(photo) && !this.covers(photo));
-    const gone = [...changed].filter((photo) => this.#listed.has(photo) && isGone(photo));
-    for (const photo of gone) {
-      this.#listed.delete(photo);
-      if (photo.status === "deleted") this.#deleted.add(photo);
-    }
-    if (gone.length) this.photos = this.photos.filter((photo) => this.#listed.has(photo));
-    if ([...changed].some(isMoved)) this.#sort([...this.photos]);
-    const back = [...changed].filter((photo) => photo.status !== "deleted" && this.#deleted.delete(photo));
-    this.add(back.filter((photo) => this.#matches(photo)));
-    if (this.#query.getAll("q").some(excludes)) this.#checkLater([...changed].filter((photo) => this.has(photo)));
-    const unlisted = [...changed].filter((photo) => !this.#listed.has(photo));
-    if (this.#isLocal) this.add(unlisted.filter((photo) => this.covers(photo) && this.#matches(photo)));
-    else if (this === currentList() && unlisted.length) this.#readAgain();
-    else if (this.#filters.some(isVisibility) && unlisted.some((photo) => this.#matches(photo))) this.#uncache();
-  }
-
-  /** Let the next view of this search read it again. */
-  #uncache() {
-    lists.delete(this.#query.toString());
-  }
-
-  /** A new photo matches "-dog" until detection has run, so ask the service again when photos change. */
-  #checkLater(photos) {
-    if (photos.length && !this.#unchecked.size) setTimeout(() => this.#check().catch(() => {}), REFRESH_DELAY_MS);
-    for (const photo of photos) this.#unchecked.add(photo);
-  }
-
-  async #check() {
-    const photos = [...this.#unchecked];
-    this.#unchecked.clear();
-    while (photos.length) {
-      const some = photos.splice(0, MAX_QUERY_IDS);
-      const words = this.#query.getAll("q").map((value) => ["q", value]);
-      const query = new URLSearchParams([...words, ["id", some.map(({ id }) => id)], ["limit", PAGE]]);
-      const found = new Set((await fetchJson(`/photos?${query}`)).items.map(({ id }) => id));
-      for (const photo of some.filter(({ id }) => !found.has(id))) {
-        this.#excluded.set(photo, photo.revision);
-        report(photo);
+    const isInRange = (photo) => (this.has(photo) && !isMoved(photo)) || this.covers(photo);
+    const { size } = this.#listed;
+    const shown = [];
+    for (const photo of photos) {
+      const isMatch = this.#membership.includes(photo);
+      this.#beyond.delete(photo);
+      if (isMatch && isInRange(photo)) {
+        shown.push(photo);
+        continue;
       }
+      this.#listed.delete(photo);
+      if (isMatch) this.#beyond.add(photo);
     }
+    if (this.#listed.size < size) this.photos = this.photos.filter((photo) => this.has(photo));
+    if (shown.some(isMoved)) this.#sort([...this.photos]);
+    this.#insert(shown);
   }
 
-  /** Only the service can match detection results, so fetch the newest photos again. */
-  #readAgain() {
-    if (this.#oldestFirst && !this.complete) return; // they are read when the user scrolls there
-    this.#due ||= setTimeout(async () => {
-      this.#due = 0;
-      const before = this.photos;
-      await (this.#oldestFirst ? this.#readEnd() : this.#read(null)).catch(() => {});
-      // The stream may have delivered these photos already; then nothing else reports a change.
-      if (this.photos !== before && this.photos.length) report(this.photos[0]);
-    }, REFRESH_DELAY_MS);
+  /** Ask the service whether the search finds these photos, which come from an earlier list. */
+  doubt(photos) {
+    this.#membership.doubt(photos);
+    this.#updateSoon();
   }
 
-  /** Read the newest photos of a list that ends with them. */
-  async #readEnd() {
-    const query = this.#pageQuery(PAGE);
-    query.delete("order");
-    const { items, next_cursor: next } = await fetchJson(`/photos?${query}`);
-    const last = this.photos.at(-1)?.order ?? null;
-    this.add(items.map(merge));
-    if (next && !(next <= last)) this.gaps = [{ above: last, below: null }]; // more than a page at once
+  /** Read the first page again, because the stream reports no change from before its start. */
+  catchUp() {
+    this.#mayHaveMissed = this.#hasPage || Boolean(this.#reading);
+    this.#updateSoon();
   }
 
-  /** Whether a photo still matches by status, stage and visibility; the service matches all other filters. */
-  #matches(photo) {
-    if (this.isExcluded(photo)) return false;
-    return this.#filters.every(({ kind, value }) => {
-      if (isVisibility({ kind, value })) return String(photo.public) === value;
-      if (kind === "status") return value === "work" ? inProgress(photo) : photo.status === value;
-      return kind !== "stage" || (photo.stage === value && photo.status !== "done");
-    });
+  /** Resolve when the service has judged all changes so far. Throws ApiError. */
+  settle = oneAtATime(async () => {
+    if (!this.#hasPage) await this.#reading;
+    if (!this.#hasPage) return;
+    if (this.#mayHaveMissed) await this.#readStart();
+    await this.#membership.check(report);
+  });
+
+  async #readStart() {
+    const before = this.photos;
+    const { items } = await fetchJson(`/photos?${this.#pageQuery(PAGE)}`);
+    const found = new Set(this.#take(items));
+    this.#mayHaveMissed = false;
+    this.#membership.doubt(before.filter((photo) => !found.has(photo)));
+    if (this.photos !== before) found.forEach(report);
+  }
+
+  #updateSoon = batched(() => this.#update(), UPDATE_DELAY_MS);
+
+  async #update() {
+    if (this !== current) return;
+    if (this.total !== null && !this.complete) this.#count();
+    await this.settle().catch(() => setTimeout(this.#updateSoon, RETRY_MS));
   }
 }
 
-listen((changed) => {
-  for (const list of lists.values()) list.follow(changed);
-});
+listen((changed) => current?.follow(changed));
+onKeyNeeded(forgetList); // the next user may be somebody else

@@ -122,7 +122,8 @@ function sortKey({ id, created_at }) {
  */
 export function merge(data) {
   /** @type {Photo} */
-  const photo = photos.get(data.id) ?? leaving.get(data.id) ?? forgotten.get(data.id) ?? { order: sortKey(data) };
+  const photo = photos.get(data.id) ?? leaving.get(data.id) ?? forgotten.get(data.id) ?? { order: data.id };
+  if (!photo.created_at) photo.order = sortKey(data);
   // A list of public photos omits the reserved renditions, so the same revision may come again with more.
   const hasMore = photo.read === data.revision && data.renditions.length > photo.renditions.length;
   if (photo.read >= data.revision && !hasMore) return photo;
@@ -201,9 +202,11 @@ export function hide(ids) {
 /** The hidden photos that are not known to be deleted. */
 export const stillHidden = (ids) => ids.filter((id) => leaving.has(id));
 
-/** Remove a hidden photo that was deleted in this *revision*. Other photos stay as they are. */
-export function forgetHidden(id, revision) {
-  if (leaving.has(id)) forget(Object.assign(leaving.get(id) ?? { id, order: id }, { revision }));
+/** Record that a photo that is hidden or not loaded was deleted in this *revision*. Other photos stay as they are. */
+export function forgetUnknown(id, revision) {
+  const photo = leaving.get(id) ?? forgotten.get(id) ?? { id, order: id, revision };
+  if (photos.has(id) || photo.revision > revision) return;
+  forget(Object.assign(photo, { revision }));
 }
 
 /** Show hidden photos again; return those that are loaded. */

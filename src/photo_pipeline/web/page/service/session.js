@@ -3,6 +3,7 @@
 import { apiUrl, fetchJson, reportKeyNeeded } from "./api.js";
 
 const RETRY_DELAYS_MS = [200, 1000, 3000];
+const USER_CHANNEL = "photo-pipeline user";
 
 /** @type {Api.CallerDocument} */
 let session = { name: null, scopes: [] };
@@ -55,9 +56,42 @@ export async function isOutdated() {
 }
 
 /** Exchange an API key or a token for an HttpOnly cookie. */
-export const signIn = async (key) => take(await fetchJson("/session", { method: "POST", body: { key }, quiet: true }));
+export async function signIn(key) {
+  take(await fetchJson("/session", { method: "POST", body: { key }, quiet: true }));
+  announce(session);
+}
 
 export async function signOut() {
   await fetchJson("/session", { method: "DELETE" });
+  announce({ name: null });
+  restart();
+}
+
+/* All tabs share the cookie. A tab has the data of one user, and restarts when the cookie is somebody else's. */
+
+const idOf = ({ name, owner = null }) => JSON.stringify([name, owner]);
+export const userId = () => idOf(session);
+
+function announce(user) {
+  const channel = new BroadcastChannel(USER_CHANNEL);
+  channel.postMessage(idOf(user));
+  channel.close();
+}
+
+/** Drop all that is loaded. Unsent work is no reason to stay, because it would be sent as the next user. */
+export function restart() {
+  addEventListener("beforeunload", (event) => event.stopImmediatePropagation(), { capture: true });
+  document.body.style.display = "none"; // the new page may take long
   location.reload();
+}
+
+/** Restart when another user signs in or out in any tab. */
+export function followUser() {
+  new BroadcastChannel(USER_CHANNEL).onmessage = ({ data }) => data !== userId() && restart();
+}
+
+/** Restart if the cookie has changed in another way, for example because an application has begun a session. */
+export async function checkUser() {
+  const user = await fetchJson("/session", { quiet: true }).catch(() => session);
+  if (idOf(user) !== userId()) restart();
 }

@@ -1,7 +1,7 @@
 // Events of photos that are not loaded yet: uploads of others, or our own before their response.
 
-import { currentList, forgetLists } from "./lists.js";
-import { merge, photos, refresh } from "./photos.js";
+import { currentList, forgetList } from "./lists.js";
+import { forgetUnknown, merge, photos, refresh } from "./photos.js";
 import { onStream } from "./stream.js";
 
 const RESPONSE_TIMEOUT_MS = 600; // an upload's response arrives within this time after its first event
@@ -28,14 +28,16 @@ onStream("unknown", (change) => {
 });
 
 /** Merge the event's photo, or fetch it if the current list is loaded that far. */
-function read({ photo_id: id, type, photo }) {
+function read({ photo_id: id, type, revision, photo }) {
   if (photo) return merge(photo);
-  const list = currentList();
-  if (list?.covers({ id, order: id }) && type !== "photo.deleted" && !photos.has(id)) refresh(id).catch(() => {});
+  if (type === "photo.deleted") return forgetUnknown(id, revision);
+  if (currentList()?.covers({ id, order: id }) && !photos.has(id)) refresh(id).catch(() => {});
 }
 
-// After a long sleep the stream restarts: read the lists again.
+onStream("begun", () => currentList()?.catchUp());
+
+// After a long sleep the stream restarts: read the list again.
 onStream("restarted", () => {
-  forgetLists();
+  forgetList();
   dispatchEvent(new Event("hashchange"));
 });

@@ -7,9 +7,9 @@ import { t } from "../parts/text.js";
 import { useTitle } from "../parts/title.js";
 import { go, icon } from "../parts/ui.js";
 import { recount } from "../service/counts.js";
-import { forgetLists } from "../service/lists.js";
+import { forgetList } from "../service/lists.js";
 import { readPresets } from "../service/presets.js";
-import { may, signIn, tokenOwner } from "../service/session.js";
+import { may, restart, signIn, userId } from "../service/session.js";
 import { reconnect } from "../service/stream.js";
 import { resumeUploads } from "../uploads/missing.js";
 import { resume } from "../uploads/queue.js";
@@ -27,16 +27,16 @@ export function SignInView({ query }) {
     setBusy(true);
     const to = query.get("to");
     const next = to?.startsWith("#/") && !to.startsWith("#/sign-in") ? to : "#/photos";
-    const before = { owner: tokenOwner(), hasData: may("read") || may("upload") };
+    const before = { user: userId(), hasData: may("read") || may("upload") || may("review") };
     try {
       await signIn(field.current.value.trim());
-      if (before.hasData && before.owner !== tokenOwner()) {
+      if (before.hasData && before.user !== userId()) {
         // The loaded photos and the pending uploads are somebody else's.
         history.replaceState(null, "", next);
-        return location.reload();
+        return restart();
       }
       await readPresets().catch(() => {});
-      forgetLists();
+      forgetList();
       reconnect();
       resume();
       if (may("upload")) resumeUploads();

@@ -1,38 +1,47 @@
 // The best matches for the words of a search, below the exact ones. They are in no list, so they cannot be selected.
 
-import { useLoaded } from "../../parts/hooks.js";
+import { useMount, useReader } from "../../parts/hooks.js";
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { bestMatches, isShowable } from "../../service/matches.js";
+import { listen } from "../../service/photos.js";
+import { batched } from "../../service/reads.js";
 import { Tile } from "./tile.js";
 
 const SHOWN = 60;
 const MAX_PAGE = 200;
 const WIDTH = 320; // pixels, roughly
+const REFRESH_DELAY_MS = 1000; // batches many changes
 
 /**
  * The matches by list, so that the gallery returns to the same position.
- * @type {WeakMap<object, {photos: Photo[], incomplete: boolean}>}
+ * @type {WeakMap<object, {photos: Photo[], incomplete: boolean, revisions: Map<Photo, number>}>}
  */
 const found = new WeakMap();
 
 /**
- * Read the best matches once the exact ones are complete.
+ * Read the best matches once the exact ones are complete, and again when one of them has changed.
  * @param {import("../../service/lists.js").List} list The exact matches.
  */
 export function useBestMatches(list) {
   const isRefused = list.error?.status === 400; // the exact search refuses a long sentence
   const isDue = Boolean(list.terms.q) && (list.complete || isRefused);
-  const loaded = useLoaded(() => isDue && readMatches(list), [isDue]);
-  const { photos: matches = [], incomplete = false } = loaded || found.get(list) || {};
+  const [, read] = useReader(async () => isDue && readMatches(list), [isDue]);
+  useMount(() => {
+    const readSoon = batched(read, REFRESH_DELAY_MS);
+    const isOutdated = (photo) => found.get(list)?.revisions.get(photo) < photo.revision;
+    return listen((changed) => [...changed].some(isOutdated) && readSoon());
+  });
+  const { photos: matches = [], incomplete = false } = found.get(list) ?? {};
   const photos = matches.filter((photo) => isShowable(photo) && !list.has(photo)).slice(0, SHOWN);
   return { photos, incomplete, isShown: photos.length > 0 || incomplete, isPending: isDue && !found.has(list) };
 }
 
 async function readMatches(list) {
   const matches = await bestMatches(list.terms, Math.min(MAX_PAGE, SHOWN + list.photos.length));
-  found.set(list, matches);
-  return matches;
+  const revisions = new Map(matches.photos.map((photo) => [photo, photo.revision]));
+  found.set(list, { ...matches, revisions });
+  return found.get(list);
 }
 
 export function bestMatchesSection({ photos, incomplete, isShown }) {

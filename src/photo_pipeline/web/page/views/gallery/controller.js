@@ -6,6 +6,7 @@ import { now } from "../../service/clock.js";
 import { listen } from "../../service/photos.js";
 import { Grid } from "./grid.js";
 import { foundTitle, layOut, waits } from "./layout.js";
+import { positionOf } from "./positions.js";
 import { timeBefore } from "./rail.js";
 import { SelectionController } from "./selection/controller.js";
 import { listenForSelection } from "./selection/gestures.js";
@@ -16,6 +17,9 @@ const PREFETCH = 10; // viewport heights
 const RETRY_MS = 5000; // after an error
 const SETTLE_MS = 500; // batches many changes
 
+/** Whether the page is at the top for the search field. Back returns to where the user was before. */
+const isSearching = () => document.activeElement.id === "search" && window.scrollY < AT_TOP;
+
 export class GalleryController {
   root = createRef(); // the element of the view
   gallery = createRef(); // the element of the grid
@@ -23,6 +27,8 @@ export class GalleryController {
   #changed;
   #width = 0;
   #unfoldTimer = 0;
+  /** @type {import("./positions.js").Position} */
+  #position = null; // where Back returns to
 
   /**
    * @param {import("./state.js").GalleryState} state
@@ -47,8 +53,10 @@ export class GalleryController {
     listenForSelection(gallery, this.selecting);
     this.#width = gallery.clientWidth;
     this.#lay();
-    this.#layWhenCounted(); // the first page may have been read before this view existed
-    if (start && !list.byTaken) this.reach(timeBefore(start.value), start.value);
+    list.counted = () => this.#isShown && !this.#state.heldBack && this.#lay();
+    const { position, save } = positionOf(list.url);
+    if (position) this.#restore(position);
+    else if (start && !list.byTaken) this.reach(timeBefore(start.value), start.value);
 
     const resized = new ResizeObserver(() => this.#resized());
     const scrolled = () => this.#scrolled();
@@ -56,6 +64,8 @@ export class GalleryController {
     resized.observe(gallery);
     window.addEventListener("scroll", scrolled, { passive: true });
     return () => {
+      if (!isSearching()) this.#notePosition();
+      save(this.#position);
       unlisten();
       resized.disconnect();
       window.removeEventListener("scroll", scrolled);
@@ -66,6 +76,28 @@ export class GalleryController {
     return Boolean(this.root.current);
   }
 
+  #notePosition() {
+    if (!this.#state.laid.length && !this.#state.list.complete) return; // there is nothing to scroll yet
+    const { scrollY } = window;
+    const isInGrid = scrollY > AT_TOP && scrollY < this.grid.offset + this.grid.height;
+    const anchor = isInGrid ? this.grid.anchor() : null;
+    this.#position = { scrollY, anchor: anchor?.photo.id ? anchor : null };
+  }
+
+  /** @param {import("./positions.js").Position} position */
+  async #restore(position) {
+    const { list } = this.#state;
+    const { anchor, scrollY } = position;
+    this.#position = position;
+    if (anchor ? !list.has(anchor.photo) : !list.photos.length) {
+      await (anchor ? list.readUpTo(anchor.photo) : list.more());
+      if (!this.#isShown || window.scrollY > 0) return; // the user has moved on
+      this.#lay();
+    }
+    const top = anchor ? this.grid.topOf(anchor.photo) : undefined;
+    window.scrollTo(0, top === undefined ? scrollY : top - anchor.top);
+  }
+
   #resized() {
     const { clientWidth } = this.gallery.current;
     if (clientWidth === this.#width) return;
@@ -74,6 +106,7 @@ export class GalleryController {
   }
 
   #scrolled() {
+    if (!isSearching()) this.#notePosition();
     if (this.#state.heldBack && window.scrollY < 40) return this.#lay();
     this.#prefetch(); // before any DOM change: measuring afterwards would force another layout
     this.#markDay();
@@ -82,9 +115,6 @@ export class GalleryController {
 
   /** @param {Set<Photo>} changed */
   #photosChanged(changed) {
-    const { list, selection } = this.#state;
-    for (const photo of changed)
-      if (photo.status === "deleted" || list.isExcluded(photo)) selection.photos.delete(photo);
     this.#arrange();
     for (const photo of changed) this.grid.redraw(photo);
     this.#unfold(changed);
@@ -131,13 +161,7 @@ export class GalleryController {
       if (!this.#isShown) return;
       this.#lay();
       if (list.error && this.#state.laid.length) setTimeout(() => this.#isShown && this.load(), RETRY_MS);
-      this.#layWhenCounted();
     });
-  }
-
-  #layWhenCounted() {
-    const { counted, total } = this.#state.list;
-    if (counted && !total) counted.then(() => this.#isShown && this.#lay());
   }
 
   /** Scroll to a day; newer photos stay above it. */

@@ -98,9 +98,12 @@ export function actionRunner(controller, grid) {
   };
 
   async function chosen() {
-    if (!selection.isEmpty) return selection.chosen();
-    const photo = focusedPhoto();
-    return photo?.id ? [photo] : [];
+    if (selection.isEmpty) {
+      const photo = focusedPhoto();
+      return photo?.id ? [photo] : [];
+    }
+    await selection.settle();
+    return selection.chosen();
   }
 
   return async (name) => {

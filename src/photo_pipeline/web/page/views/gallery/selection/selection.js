@@ -1,8 +1,12 @@
 // The selection of photos. It outlives the gallery view, so the user can open single photos meanwhile.
 
-import { readChosen } from "../../../service/chosen.js";
+import { countChosen, readChosen } from "../../../service/chosen.js";
 import { now } from "../../../service/clock.js";
 import { MAX_IDS } from "../../../service/jobs.js";
+import { listen } from "../../../service/photos.js";
+import { batched, oneAtATime } from "../../../service/reads.js";
+
+const RECOUNT_DELAY_MS = 1000; // batches many changes
 
 /** Identifies the search of a list, regardless of its order. */
 const searchOf = (list) => JSON.stringify(list.terms);
@@ -31,7 +35,9 @@ export class Selection {
 
   /** How many are selected; null while the service counts them. */
   get size() {
-    return this.everything ? this.everything.n && this.everything.n - this.#without.size : this.photos.size;
+    if (!this.everything) return this.photos.size;
+    const deselected = [...this.#without].filter((photo) => !this.list.excludes(photo));
+    return this.everything.n && Math.max(0, this.everything.n - deselected.length);
   }
 
   get isEmpty() {
@@ -97,6 +103,26 @@ export class Selection {
     this.everything = { terms: { ...terms, to: end }, at, n };
   }
 
+  /** Deselect the photos that the search no longer finds. That is no change by the user, so `version` stays. */
+  prune() {
+    for (const photo of this.photos) if (this.list.excludes(photo)) this.photos.delete(photo);
+  }
+
+  /** Resolve when the selection reflects all changes so far. Throws ApiError. */
+  async settle() {
+    await Promise.all([this.list.settle(), this.recount()]);
+    this.prune();
+  }
+
+  /** Count again what "everything" is. */
+  recount = oneAtATime(async () => {
+    const { everything } = this;
+    if (!everything?.n) return;
+    everything.n = (await countChosen(everything.terms)) ?? everything.n;
+    if (this.everything === everything && this.isEmpty) this.clear();
+    this.changed();
+  });
+
   /**
    * The selection as jobs and links take it: search terms only if nothing was deselected.
    * Otherwise it names each photo, and is null if there are too many.
@@ -110,15 +136,25 @@ export class Selection {
   }
 }
 
+/** @type {Selection} */
 let current = null;
 
 /** The selection for a list; *ended* is called with the size of an earlier one for other filters. */
 export function selectionFor(list, ended) {
   const before = current;
-  if (before?.search === searchOf(list)) before.list = list;
-  else {
+  if (before?.search !== searchOf(list)) {
     current = new Selection(list);
     if (before && !before.isEmpty) ended(before.size);
+  } else if (before.list !== list) {
+    current.list = list;
+    list.doubt([...current.photos]);
   }
   return current;
 }
+
+const recountSoon = batched(() => current.recount(), RECOUNT_DELAY_MS);
+
+listen(() => {
+  current?.prune();
+  if (current?.everything) recountSoon();
+});

@@ -1,0 +1,251 @@
+"""A random walk through the web UI finds no stale screen.
+
+A user searches, goes back, selects, acts and signs in again, while a second client changes photos
+and responses are delayed. Once all has settled, tiles, selection and counts equal those of the API.
+"""
+
+import asyncio
+import re
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from random import Random
+from typing import Any
+
+import pytest
+from playwright.async_api import Error, Page, Route, expect
+
+from support.browser import sign_in
+from support.owners import KEYS, OPERATOR, Caller, http_session
+from support.paths import SAMPLES
+from support.servers.processes import Fleet
+from support.waiting import until
+
+CAT = (SAMPLES / "cat-small.jpg").read_bytes()
+OWNERS = ("ada", "grace")
+SEARCHES = (
+    "",
+    "order=oldest",
+    "q=portfolio",
+    "q=portfolio&order=oldest",
+    "q=-portfolio",
+    "creator=Ana",
+    "public=true",
+    "public=false",
+    "creator=Ana&public=true",
+)
+CHANGES = (
+    {"keywords": ["portfolio"]},
+    {"keywords": []},
+    {"creator": "Ana"},
+    {"creator": "Bob"},
+    {"private": True},
+    {"private": False},
+)
+MAX_PHOTOS = 16  # the gallery has tiles only near the viewport
+PAGE_SIZE = 4  # so that lists have several pages
+STEPS_PER_ROUND = 10
+SETTLE_S = 60
+SCREEN = """() => {
+  const ids = (selector) => [...document.querySelectorAll(selector)].map(({hash}) => hash.slice(9));
+  const number = (selector) => parseInt(document.querySelector(selector)?.textContent ?? "0");
+  return {
+    tiles: ids(".gallery a.tile"),
+    locked: ids(".gallery a.tile:has(.badge)"),
+    selected: number(".selection:not([hidden]) [role=status]"),
+    checked: ids(".gallery li.selected a.tile").length,
+    count: number(location.hash.match(/q=|creator=|public=/) ? ".day h2" : ".summary .total"),
+  };
+}"""
+
+
+class Walk:
+    """The steps of the user and of the second client."""
+
+    def __init__(self, page: Page, operator: Caller, users: list[Caller], seed: int) -> None:
+        self.page = page
+        self.operator = operator
+        self.users = users
+        self.user = operator
+        self.random = Random(seed)  # noqa: S311  # not for secrets
+        self.ids: list[str] = []
+        self.trash: list[str] = []
+        self.searches: list[str] = [""]  # the browser's history since the sign-in
+        self.log: list[str] = []
+        self.is_slow = False
+        self.delayed: list[asyncio.Event] = []
+
+    async def respond(self, route: Route) -> None:
+        """Read the API at once, but let the response wait for a later step."""
+        with suppress(Error):  # the page may reload meanwhile
+            url = route.request.url.replace("limit=200", f"limit={PAGE_SIZE}")
+            response = await route.fetch(url=url)
+            if self.is_slow:
+                self.delayed.append(delivered := asyncio.Event())
+                await delivered.wait()
+            await route.fulfill(response=response)
+
+    async def round(self) -> None:
+        steps: dict[Callable[[], Awaitable[None]], float] = {
+            self.search: 3,
+            self.go_back: 2,
+            self.visit_photo: 1,
+            self.select_all: 2,
+            self.select_one: 1,
+            self.deliver_response: 3,
+            self.change: 6,
+            self.upload: 1,
+            self.delete: 1,
+            self.restore: 1,
+        }
+        self.is_slow = True
+        for step in self.random.choices(list(steps), list(steps.values()), k=STEPS_PER_ROUND):
+            self.log.append(step.__name__)
+            await step()
+        await self.settle()
+
+    async def _navigate(self, script: str) -> None:
+        await self.page.evaluate(
+            f"""() => new Promise((done) => {{
+              addEventListener("hashchange", () => done(), {{once: true}});
+              {script};
+            }})"""
+        )
+
+    async def search(self) -> None:
+        search = self.random.choice([each for each in SEARCHES if each != self.searches[-1]])
+        self.log.append(search)
+        self.searches.append(search)
+        await self._navigate(f"location.hash = '#/photos?{search}'")
+
+    async def go_back(self) -> None:
+        if len(self.searches) > 1:
+            self.searches.pop()
+            await self._navigate("history.back()")
+
+    async def visit_photo(self) -> None:
+        await self._navigate(f"location.hash = '#/photos/{self.random.choice(self.ids)}'")
+        await self.change()
+        await self._navigate("history.back()")
+
+    async def select_all(self) -> None:
+        await self.page.locator("#content").focus()
+        await self.page.keyboard.press("Control+a")
+
+    async def select_one(self) -> None:
+        await self.page.locator(".gallery a.tile").evaluate_all(
+            "(tiles, share) => tiles[Math.floor(share * tiles.length)]?.focus()",
+            self.random.random(),
+        )
+        await self.page.keyboard.press("x")
+
+    async def deliver_response(self) -> None:
+        share = self.random.random()  # always drawn, so that timing does not change later steps
+        if self.delayed:
+            self.delayed.pop(int(share * len(self.delayed))).set()
+
+    async def change(self) -> None:
+        photo_id, change = self.random.choice(self.ids), self.random.choice(CHANGES)
+        await self.operator.json(f"/photos/{photo_id}", "PATCH", json=change)
+
+    async def upload(self) -> None:
+        if len(self.ids) + len(self.trash) < MAX_PHOTOS:
+            owner, creator = self.random.choice(OWNERS), self.random.choice(["Ana", "Bob"])
+            _, photo = await self.operator.upload(CAT, owner=owner, creator=creator)
+            self.ids.append(photo["id"])
+
+    async def delete(self) -> None:
+        if len(self.ids) > PAGE_SIZE:
+            photo_id = self.ids.pop(self.random.randrange(len(self.ids)))
+            await self.operator.json(f"/photos/{photo_id}", "DELETE", 202)
+            self.trash.append(photo_id)
+
+    async def restore(self) -> None:
+        if self.trash:
+            self.ids.append(self.trash.pop())
+            assert await self.operator.status(f"/photos/{self.ids[-1]}/restore", "POST") < 300
+
+    async def hide_all(self) -> None:
+        """Make all photos of the settled screen private: the search then has no public one."""
+        self.log.append("hide_all")
+        if not await self._found():
+            return
+        await self.select_all()
+        await self.page.keyboard.press("v")
+        await self.page.get_by_role("dialog").get_by_role("button", name="Make private").click()
+
+        async def all_private() -> bool:
+            return all(photo["private"] for photo in await self._found())
+
+        await until(all_private)
+        await self.settle()
+
+    async def sign_in_again(self) -> None:
+        """Let somebody else sign in, in another tab."""
+        self.log.append("sign_in_again")
+        self.user = self.random.choice([each for each in self.users if each is not self.user])
+        async with await self.page.context.new_page() as tab, self.page.expect_event("load"):
+            await sign_in(tab, self.user.url, self.user.secret)
+        await expect(self.page.locator("#search")).to_be_visible()
+        await self.settle()
+
+    async def _found(self) -> list[Any]:
+        items: list[Any] = (await self.user.json(f"/photos?{self.searches[-1]}"))["items"]
+        return items
+
+    async def settle(self) -> None:
+        """Deliver all responses, and wait until the screen shows what the API has."""
+        self.is_slow = False
+        while self.delayed:
+            self.delayed.pop().set()
+        screen: dict[str, Any] = {}
+        expected: dict[str, Any] = {}
+
+        async def is_processed() -> bool:
+            return not (await self.operator.json("/photos?status=queued,processing"))["items"]
+
+        async def is_current() -> bool:
+            found = await self._found()
+            screen.update(await self.page.evaluate(SCREEN))
+            expected.update(
+                tiles=[photo["id"] for photo in found],
+                locked=[photo["id"] for photo in found if not photo["public"]],
+                selected=screen["checked"],
+                checked=screen["checked"],
+                count=len(found),
+            )
+            return screen == expected
+
+        await until(is_processed, interval_s=0.1)
+        with suppress(AssertionError):  # the next line shows the difference
+            await until(is_current, within_s=SETTLE_S, interval_s=0.1)
+        assert screen == expected, self.log
+
+
+@pytest.mark.parametrize(
+    ("seed", "rounds"),
+    [(1, 6), *(pytest.param(seed, 30, marks=pytest.mark.long) for seed in (2, 3, 4))],
+)
+async def test_random_walk_finds_no_stale_screen(
+    fleet: Fleet, light_preset: dict[str, str], page: Page, seed: int, rounds: int
+) -> None:
+    settings = light_preset | {"PHOTO_API_KEYS": KEYS}
+    api = await fleet.start_api("api,workers,reconcile", environment=settings)
+    errors: list[str] = []
+    page.on("pageerror", lambda error: errors.append(str(error)))
+    async with http_session() as http:
+        operator = Caller(http, api.url, OPERATOR)
+        users = [operator, *[await operator.token(owner) for owner in OWNERS]]
+        walk = Walk(page, operator, users, seed)
+        for _ in range(MAX_PHOTOS // 2):
+            await walk.upload()
+        await page.route(re.compile(r"/(photos\?|status/|counts)"), walk.respond)
+        await sign_in(page, api.url, OPERATOR)
+        await walk.settle()
+        for number in range(1, rounds + 1):
+            await walk.round()
+            if number % 3 == 0:
+                await walk.hide_all()
+            if number % 4 == 0:
+                await walk.sign_in_again()
+        await page.unroute_all(behavior="ignoreErrors")
+    assert errors == []
