@@ -206,11 +206,24 @@ async def test_discard_is_the_first_button_for_permanent_failures(page: Page) ->
         await expect(buttons).to_have_text(["Discard", "Test one"])
         await buttons.first.click()
         await expect(buttons).to_have_text(["Discard 2", "Keep"])
-        await service.fail("damaged-2.jpg")  # changes the question, and not what has the focus
-        await expect(buttons).to_have_text(["Discard 3", "Keep"])
+        await service.fail("damaged-2.jpg")  # changes neither the question nor the focus
+        await expect(page.locator(".open .cause strong")).to_have_text("3")
+        await expect(buttons).to_have_text(["Discard 2", "Keep"])
         await expect(buttons.last).to_be_focused()
         await buttons.last.click()
         await expect(buttons.first).to_be_focused()
+
+
+async def test_discard_spares_a_failure_after_the_question(page: Page) -> None:
+    async with operations() as service:
+        for number in range(2):
+            await service.fail(f"counted-{number}.jpg")
+        await page.goto(f"{service.url}/#/operations")
+        await page.get_by_role("button", name="Discard").click()
+        await service.fail("later.jpg")
+        await page.get_by_role("button", name="Discard 2").click()
+        await expect(page.locator("#toast")).to_contain_text("2 ")
+        await expect(page.locator(".photos-of a")).to_have_text(["later.jpg"])
 
 
 async def test_hourly_chart_is_the_same_in_every_browser(

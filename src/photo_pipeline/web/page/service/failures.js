@@ -1,6 +1,9 @@
 // Dead letters: replay, dry run and discard.
 
 import { fetchJson, post } from "./api.js";
+import { readItems } from "./pages.js";
+
+const MAX_DISCARDED = 500; // in a request: the API's limit
 
 const MAX_DRY_RUN_MS = 600_000; // the API waits for as long as the stage may take
 
@@ -16,9 +19,13 @@ export async function retryPhoto(photo) {
 export const retryPhotos = (some) =>
   some.reduce((before, photo) => before.then(() => retryPhoto(photo)).catch(() => {}), Promise.resolve());
 
-/** Discard all open dead letters of a group, as many requests as it takes. */
-export async function discardGroup(fingerprint) {
-  while ((await post("/dead/discard", { fingerprint })).more);
+/** Discard the dead letters that were counted in a *group*, and no later one. Return their number. */
+export async function discardGroup({ fingerprint, last_died_at: lastDiedAt }) {
+  const { items } = await readItems("/dead", { fingerprint }, Infinity);
+  const ids = items.filter(({ died_at: at }) => Date.parse(at) <= Date.parse(lastDiedAt)).map(({ id }) => id);
+  const { length } = ids;
+  while (ids.length) await post("/dead/discard", { ids: ids.splice(0, MAX_DISCARDED) });
+  return length;
 }
 
 /** Replay a group, as many requests as it takes; return what was refused. */

@@ -13,7 +13,7 @@ export function CauseActions({ cause, isEvent, changed }) {
   const { fingerprint, count: n } = cause;
   const helps = failure(cause.error.code).again;
   const [isTested, setTested] = useState(false);
-  const [isConfirming, setConfirming] = useState(false); // a discard
+  const [questioned, setQuestioned] = useState(null); // the cause as it was when the question to discard it opened
   const [isBusy, setBusy] = useState(false);
   const [result, setResult] = useState(null);
   const safeButton = useRef(null); // it opens or closes the question, and discards nothing
@@ -32,7 +32,7 @@ export function CauseActions({ cause, isEvent, changed }) {
       showResult("alert", t("operations.didNotWork", { reason: error.message }));
     }
     setBusy(false);
-    setConfirming(false);
+    setQuestioned(null);
   }
 
   async function tryOne() {
@@ -54,8 +54,8 @@ export function CauseActions({ cause, isEvent, changed }) {
   }
 
   async function discard() {
-    await discardGroup(fingerprint);
-    toast(t("operations.discarded", { n }));
+    const discarded = await discardGroup(questioned);
+    toast(t("operations.discarded", { n: discarded }));
     finish();
   }
 
@@ -67,19 +67,19 @@ export function CauseActions({ cause, isEvent, changed }) {
   // Unlike `disabled`, `aria-disabled` leaves the focus on the button.
   const action = (name, onClick, props = {}, iconName = null) =>
     button(
-      t(`operations.${name}`, { n }),
+      t(`operations.${name}`, { n: questioned?.count ?? n }),
       { key: name, "aria-disabled": isBusy, onClick: isBusy ? null : onClick, ...props },
       iconName,
     );
 
   function buttons() {
-    if (isConfirming)
+    if (questioned)
       return [
-        h("span", {}, t("operations.discardQuestion", { n })),
+        h("span", {}, t("operations.discardQuestion", { n: questioned.count })),
         action("discardN", () => run(discard), { kind: "main alarm" }),
-        action("keep", () => setConfirming(false), { ref: safeButton }),
+        action("keep", () => setQuestioned(null), { ref: safeButton }),
       ];
-    const removal = action("discard", () => setConfirming(true), { ref: safeButton, kind: "risky" });
+    const removal = action("discard", () => setQuestioned(cause), { ref: safeButton, kind: "risky" });
     const dryRun = !isEvent && action("tryOne", () => run(tryOne)); // events have no dry run
     const again = (helps || isTested || isEvent) && action("replay", () => run(replay), {}, "again");
     return [!helps && [removal], dryRun, again, helps && [removal]]; // a button that moved would lose the focus
