@@ -17,6 +17,10 @@ import { readFilters } from "../gallery/terms.js";
 
 export const JOBS_PAGE = 10;
 const MAX_UNFINISHED = 200; // the newest ones; the button for earlier jobs reaches the others
+const UNDOS = {
+  hide: { action: "unhide", term: "hidden_by_job" },
+  delete: { action: "restore", term: "deleted_by_job" },
+};
 
 /** The newest *limit* jobs and the unfinished ones as `items`, and whether the API `hasMore`. */
 export async function readJobs(limit) {
@@ -47,7 +51,7 @@ export function jobsSection({ items: jobs, hasMore }, read, showMore) {
     h(
       "ul",
       {},
-      jobs.map((job) => row(job, change)),
+      jobs.map((job) => row(job, undoingJob(job, jobs), change)),
     ),
     hasMore && button(t("operations.earlierJobs"), { onClick: showMore }),
   );
@@ -69,8 +73,16 @@ function undoOf(job) {
   return job.action === "hide" && hasActed(job) ? undoHidingJob : null;
 }
 
+/** The one of *jobs* that undoes all of *job*, or has done so. After failures, Undo can be repeated. */
+function undoingJob(job, jobs) {
+  const { action, term } = UNDOS[job.action] ?? {};
+  const isUndo = (other) => other.action === action && String(other.photos[term]) === job.id;
+  const isWhole = (other) => Object.keys(other.photos).length === 1 && other.state !== "stopped" && !other.failed;
+  return jobs.find((other) => isUndo(other) && isWhole(other));
+}
+
 /** @param {Api.JobDocument} job */
-function row(job, change) {
+function row(job, undoing, change) {
   const title = describe(job);
   const over = job.total - job.left;
   const act = (text, state) =>
@@ -81,7 +93,7 @@ function row(job, change) {
     });
   const undoLabel = t("operations.buttonOf", { button: t("common.undo"), job: title });
   const open = !isOver(job);
-  const undo = undoOf(job);
+  const undo = !undoing && undoOf(job);
   return h(
     "li",
     { key: job.id, "data-state": job.state },
@@ -90,6 +102,7 @@ function row(job, change) {
     !waits(job) && h("progress", { max: Math.max(1, job.total), value: job.total ? over : 1, "aria-label": title }),
     h("p", { class: gaveUp(job) ? "alarm" : null }, gaveUp(job) && icon("alert"), progress(job, over), links(job)),
     job.kept > 0 && h("p", {}, keptText(job)),
+    undoing && h("p", {}, t(isOver(undoing) ? "operations.undoneBy" : "operations.beingUndoneBy", { id: undoing.id })),
     (open || gaveUp(job)) &&
       h(
         "p",

@@ -1,6 +1,6 @@
 // The log of decisions, the latest first. Pictures are hidden until the moderator asks for one.
 
-import { useFocusFallback, useMount } from "../../parts/hooks.js";
+import { useFocusFallback, useMount, useReader } from "../../parts/hooks.js";
 import { ownerLabel, typedOwner, useOwnerNames } from "../../parts/owner.js";
 import { h, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
@@ -9,6 +9,7 @@ import { useTitle } from "../../parts/title.js";
 import { button, emptyView, go, linkButton, openDialog } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { ownerText } from "../../service/owners.js";
+import { readItems } from "../../service/pages.js";
 import { held, isRejected } from "../../service/photos.js";
 import { may, userName } from "../../service/session.js";
 import { decisionsUrl, decisionText, fileNotices } from "./facts.js";
@@ -18,6 +19,7 @@ import { statementNode } from "./reports.js";
 import { tabs } from "./tabs.js";
 import { ANONYMOUS, allSent, withdraw } from "./verdicts.js";
 import { pictureOf } from "./viewer.js";
+import { onChanges, PAGE } from "./waiting.js";
 
 const VERDICTS = ["approved", "rejected"];
 const PIXELS = 320;
@@ -57,7 +59,9 @@ function filterChips(filters) {
 
 function DecisionList({ filters, reload }) {
   const [{ entries, cursor, error }, setLog] = useState({ entries: null, cursor: null, error: null });
+  const [latest, readLatest] = useReader(async () => entries && readLatestOf(filters, entries).catch(() => latest));
   useMount(readMore);
+  useMount(() => onChanges(() => true, readLatest));
 
   async function readMore() {
     const terms = Object.entries({ ...filters, cursor }).filter(([, value]) => value);
@@ -70,35 +74,63 @@ function DecisionList({ filters, reload }) {
     }
   }
 
+  function replace(entry) {
+    const updated = (old) => (old.photo.id === entry.photo.id ? entry : old);
+    setLog((log) => ({ ...log, entries: log.entries.map(updated) }));
+  }
+
   const problem = error && problemNode("review", error, readMore);
   if (!entries) return problem;
-  if (!entries.length) {
+  // New decisions wait behind a button, because no row may move under the pointer.
+  const shown = new Set(entries.map(keyOf));
+  const isMissing = (entry) => !shown.has(keyOf(entry)) && (!cursor || isLater(entry, entries.at(-1)));
+  const n = latest?.items.filter(isMissing).length ?? 0;
+  const row = (entry) =>
+    h(Decision, { key: entry.photo.id, entry, hasEnded: latest?.ended.has(entry), filters, replace, reload });
+  if (!entries.length && !n) {
     const title = t(filters.id || filters.owner ? "review.log.noMatch" : "review.log.nothing");
     return emptyView("check", title, t("review.log.nothingHelp"), linkButton(t("review.ways.single"), "#/review"));
   }
   const more = cursor && button(t("review.log.more"), { onClick: readMore });
   return [
-    h(
-      "ul",
-      { class: "log" },
-      entries.map((listed) => h(Decision, { key: listed.photo.id, listed, filters, reload })),
-    ),
+    h("ul", { class: "log" }, entries.map(row)),
     h("p", { class: "row" }, problem ?? more),
+    n > 0 && button(t("review.log.news", { n }), { kind: "news main", onClick: reload }),
   ];
 }
 
-/** @param {{listed: Api.DecisionPage["items"][number], filters: Record<string, string>, reload(): void}} props */
-function Decision({ listed, filters, reload }) {
-  const [{ photo, reason, statement, ...decision }, setEntry] = useState(listed);
+const keyOf = ({ photo, at }) => `${photo.id} ${at}`;
+const isLater = (one, other) => Date.parse(one.at) > Date.parse(other.at);
+
+/** Read the decisions in force as `items`, and as `ended` those of the *entries* that are undone or replaced. */
+async function readLatestOf(filters, entries) {
+  const terms = Object.fromEntries(Object.entries(filters).filter(([, value]) => value));
+  const { items, hasMore } = await readItems("/review/decisions", terms, entries.length + PAGE);
+  const inForce = new Set(items.map(keyOf));
+  const hasEnded = (entry) => !inForce.has(keyOf(entry)) && (!hasMore || isLater(entry, items.at(-1)));
+  return { items, ended: new Set(entries.filter(hasEnded)) };
+}
+
+/**
+ * @param {object} props
+ * @param {Api.DecisionPage["items"][number]} props.entry
+ * @param {boolean} props.hasEnded
+ * @param {Record<string, string>} props.filters
+ * @param {(entry: object) => void} props.replace
+ * @param {() => void} props.reload
+ */
+function Decision({ entry, hasEnded, filters, replace, reload }) {
+  const { photo, reason, statement, ...decision } = entry;
   const [isUndoing, setUndoing] = useState(false);
-  const [outcome, setOutcome] = useState(null); // of Undo
+  const [undoResult, setUndoResult] = useState(null);
+  const outcome = undoResult ?? (hasEnded && t("review.log.ended"));
   const outcomeNode = useRef(null);
   const root = useRef(null);
   useFocusFallback(root, () => outcomeNode.current?.focus());
 
   async function readAgain() {
     const page = await fetchJson(`/review/decisions?id=${photo.id}`).catch(() => null);
-    if (page?.items.length) setEntry(page.items[0]);
+    if (page?.items.length) replace(page.items[0]);
     else reload();
   }
 
@@ -106,7 +138,7 @@ function Decision({ listed, filters, reload }) {
     if (isUndoing) return;
     setUndoing(true);
     const text = await undoneText(photo);
-    if (text) setOutcome(text);
+    if (text) setUndoResult(text);
     else reload(); // the decision may have changed
   }
 

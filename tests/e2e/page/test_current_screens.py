@@ -1,0 +1,249 @@
+"""The web UI shows, and acts on, what is true: also on a second visit, and in a second tab."""
+
+import asyncio
+import re
+from collections.abc import AsyncIterator
+from dataclasses import dataclass
+from typing import Any
+from uuid import uuid4
+
+import pytest
+from playwright.async_api import Page, Route, WebSocketRoute, expect
+
+from support.browser import sign_in, sign_out
+from support.owners import KEYS, OPERATOR, Caller, http_session
+from support.paths import SAMPLES
+from support.servers.processes import RoleProcess
+from support.waiting import until
+
+CAT = (SAMPLES / "cat-small.jpg").read_bytes()
+NAMES = ".gallery .tile .caption"
+
+
+@pytest.fixture(scope="module")
+def shared_settings(shared_settings: dict[str, str]) -> dict[str, str]:
+    return shared_settings | {"PHOTO_API_KEYS": KEYS}
+
+
+@dataclass(frozen=True, slots=True)
+class Site:
+    """The service of this file, an owner for one test, and a tab of the operator."""
+
+    operator: Caller
+    owner: str
+    page: Page
+
+    async def upload(self, *names: str, **fields: str) -> list[str]:
+        """Upload photos of the owner; return their ids once they are processed."""
+        ids = []
+        for name in names:
+            _, photo = await self.operator.upload(CAT, filename=name, owner=self.owner, **fields)
+            ids.append(photo["id"])
+
+        async def are_done() -> bool:
+            return not await self.found("status=queued,processing")
+
+        await until(are_done, interval_s=0.1)
+        return ids
+
+    async def found(self, terms: str) -> list[Any]:
+        page = await self.operator.json(f"/photos?owner={self.owner}&{terms}")
+        return list(page["items"])
+
+    async def change(self, photo_id: str, **fields: Any) -> None:
+        await self.operator.json(f"/photos/{photo_id}", "PATCH", json=fields)
+
+    async def open(self, route: str) -> None:
+        await self.page.goto(f"{self.operator.url}/#/{route}")
+
+    async def search(self, terms: str = "") -> None:
+        await self.open(f"photos?owner={self.owner}&{terms}")
+
+
+@pytest.fixture
+async def site(shared_pipeline: RoleProcess, page: Page) -> AsyncIterator[Site]:
+    async with http_session() as http:
+        await page.request.post(f"{shared_pipeline.url}/session", data={"key": OPERATOR})
+        yield Site(Caller(http, shared_pipeline.url, OPERATOR), uuid4().hex, page)
+        await page.unroute_all(behavior="ignoreErrors")
+
+
+async def test_repeated_search_finds_photos_that_were_tagged_since(site: Site, page: Page) -> None:
+    ids = await site.upload("a.jpg", "b.jpg", "c.jpg")
+    await site.search("q=portfolio")
+    await expect(page.get_by_role("heading", name="No matching photos")).to_be_visible()
+    await page.get_by_role("button", name="Remove filter: portfolio").click()
+    for photo_id in ids[:2]:
+        await site.change(photo_id, keywords=["portfolio"], alt_text="Tagged")
+    await expect(page.get_by_alt_text("Tagged")).to_have_count(2)
+    await page.go_back()
+    await expect(page.locator(NAMES)).to_have_text(["b.jpg", "a.jpg"])
+
+
+async def test_select_all_includes_an_upload_since_the_last_visit(site: Site, page: Page) -> None:
+    await site.upload("a.jpg", "b.jpg", "c.jpg")
+    await site.search()
+    await expect(page.locator(NAMES)).to_have_count(3)
+    await site.open("photos")
+    await site.upload("d.jpg")
+    await expect(page.locator(NAMES).first).to_have_text("d.jpg")
+    await page.go_back()
+    await page.get_by_role("checkbox", name=re.compile(r"Select \d photos")).check()
+    await page.get_by_role("button", name="Visibility").click()
+    await page.get_by_role("button", name="Make private").click()
+    await expect(page.locator("#toast")).to_contain_text("4 photos are private")
+    assert await site.found("public=true") == []
+
+
+async def test_photo_that_leaves_the_list_leaves_the_selection(site: Site, page: Page) -> None:
+    hidden, *public = await site.upload("a.jpg", "b.jpg", "c.jpg")
+    await site.search("public=true")
+    await page.get_by_role("checkbox", name="Select 3 photos").check()
+    await site.change(hidden, private=True)
+    await expect(page.locator(NAMES)).to_have_count(2)
+    await expect(page.get_by_text("2 selected")).to_be_visible()
+    await page.get_by_role("button", name="Download").click()
+    async with page.expect_request("**/downloads") as request:
+        await page.get_by_role("dialog").get_by_role("button", name="Download").click()
+    assert sorted((await request.value).post_data_json["photos"]["ids"]) == public
+
+
+async def test_list_follows_a_changed_credit(site: Site, page: Page) -> None:
+    moved, _ = await site.upload("a.jpg", "b.jpg", creator="Ana")
+    await site.search("creator=Ana")
+    await expect(page.locator(NAMES)).to_have_count(2)
+    await site.change(moved, creator="Bob")
+    await expect(page.locator(NAMES)).to_have_text(["b.jpg"])
+    await site.change(moved, creator="Ana")
+    await expect(page.locator(NAMES)).to_have_text(["b.jpg", "a.jpg"])
+
+
+async def test_action_waits_until_changed_photos_are_checked(site: Site, page: Page) -> None:
+    moved, _ = await site.upload("a.jpg", "b.jpg", creator="Ana")
+    await site.search("creator=Ana")
+    await page.get_by_role("checkbox", name="Select 2 photos").check()
+    pressed = asyncio.Event()
+
+    async def respond_late(route: Route) -> None:
+        await pressed.wait()
+        await route.continue_()
+
+    await page.route(re.compile(r"/photos\?.*&id="), respond_late)
+    await site.change(moved, creator="Bob", alt_text="By Bob")
+    await expect(page.get_by_alt_text("By Bob")).to_be_visible()
+    await page.get_by_role("button", name="Visibility").click()
+    pressed.set()
+    await page.get_by_role("button", name="Make private").click()
+    await expect(page.locator("#toast")).to_contain_text("1 photo is private")
+    assert [photo["id"] for photo in await site.found("public=true")] == [moved]
+
+
+async def test_counts_of_a_partly_loaded_search_follow_changes(site: Site, page: Page) -> None:
+    unloaded, *_ = await site.upload("a.jpg", "b.jpg", "c.jpg", creator="Ana")
+
+    async def load_only_two(route: Route) -> None:
+        if "cursor=" not in route.request.url:
+            await route.continue_(url=route.request.url.replace("limit=200", "limit=2"))
+
+    await page.route(re.compile(r"/photos\?.*limit=200"), load_only_two)
+    await site.search("creator=Ana")
+    await page.get_by_role("checkbox", name="Select 3 photos").check()
+    await expect(page.get_by_text("3 selected")).to_be_visible()
+    await site.change(unloaded, creator="Bob")
+    await expect(page.get_by_role("heading", name="2 photos")).to_be_visible()
+    await expect(page.get_by_text("2 selected")).to_be_visible()
+
+
+async def test_deletion_before_the_stream_begins_is_noticed(site: Site, page: Page) -> None:
+    deleted, _ = await site.upload("a.jpg", "b.jpg")
+    streams = asyncio.Queue[WebSocketRoute]()
+    await page.route_web_socket("**/ws?*", lambda socket: streams.put_nowait(socket))  # noqa: PLW0108
+    await site.search()
+    await expect(page.locator(NAMES)).to_have_count(2)
+    await site.operator.json(f"/photos/{deleted}", "DELETE", 202)
+    (await streams.get()).connect_to_server()
+    await expect(page.locator(NAMES)).to_have_text(["b.jpg"])
+
+
+async def test_other_tab_forgets_the_former_user(site: Site, page: Page) -> None:
+    await site.upload("secret.jpg", private="true")
+    first = await site.operator.token(site.owner)
+    second = await site.operator.token(uuid4().hex)
+    await second.upload(CAT, filename="own.jpg")
+    other_tab = await page.context.new_page()
+    await sign_in(other_tab, first.url, first.secret)
+    await site.open("photos")
+    await page.get_by_role("link", name="secret.jpg").click()
+    await expect(page.get_by_role("heading", name="secret.jpg")).to_be_visible()
+    await sign_out(other_tab)
+    await expect(page.get_by_label("API key")).to_be_visible()
+    async with page.expect_event("load"):
+        await sign_in(other_tab, second.url, second.secret)
+    await site.open("photos")
+    await expect(page.locator(NAMES)).to_have_text(["own.jpg"])
+
+
+async def test_tab_follows_a_session_that_an_application_has_begun(site: Site, page: Page) -> None:
+    await site.upload("secret.jpg")
+    visitor = await site.operator.token(uuid4().hex)
+    await site.open("photos")
+    await expect(page.locator(NAMES).first).to_have_text("secret.jpg")
+    await page.request.post(f"{visitor.url}/session", data={"key": visitor.secret})
+    await page.evaluate("dispatchEvent(new Event('online'))")  # the stream reconnects
+    await expect(page.get_by_role("heading", name="Drop photos anywhere")).to_be_visible()
+
+
+async def test_decision_says_that_its_toast_has_undone_it(site: Site, page: Page) -> None:
+    await site.upload("a.jpg")
+    await site.search()
+    await page.get_by_role("checkbox", name="Select 1 photo").check()
+    await page.get_by_role("button", name="Reject").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Nudity").click()
+    undo = page.locator("#toast").get_by_role("button", name="Undo")
+    await undo.focus()  # so that the toast stays
+    await site.open(f"review/decisions?owner={site.owner}")
+    row = page.locator(".log li")
+    await expect(row.get_by_role("button", name="Undo")).to_be_visible()
+    await undo.click()
+    await expect(row).to_contain_text("Undone")
+    await expect(row.get_by_role("button", name="Undo")).to_have_count(0)
+
+
+async def test_decisions_announce_a_later_one(site: Site, page: Page) -> None:
+    first, second = await site.upload("a.jpg", "b.jpg")
+    await site.operator.decide(first, "reject")
+    await site.open(f"review/decisions?owner={site.owner}")
+    names = page.locator(".log li b")
+    await expect(names).to_have_text(["a.jpg"])
+    await site.operator.decide(second, "reject")
+    await page.get_by_role("button", name="Show 1 new decision").click()
+    await expect(names).to_have_text(["b.jpg", "a.jpg"])
+
+
+async def test_job_says_that_it_is_undone(site: Site, page: Page) -> None:
+    job = await site.operator.start_job("hide", {"ids": await site.upload("a.jpg")})
+    await site.open("operations")
+    row = page.locator(".jobs li", has_text=f"Job {job['id']} ·")
+    await row.get_by_role("button", name="Undo").click()
+    await page.get_by_role("dialog").get_by_role("button", name="Undo").click()
+    await expect(row).to_contain_text("Undone by job")
+    await expect(row.get_by_role("button", name="Undo")).to_have_count(0)
+
+
+async def test_review_shows_a_read_that_later_changes_overlap(site: Site, page: Page) -> None:
+    reported, changed = await site.upload("reported.jpg", "changed.jpg")
+    assert await site.operator.status(f"/photos/{reported}/reports", "POST", json={}) < 300
+    reads: list[Route] = []
+    await page.route(re.compile(r"/review\?"), lambda route: reads.append(route))  # noqa: PLW0108
+    await page.clock.install()
+    async with page.expect_websocket() as opened:
+        await site.open("review")
+    socket = await opened.value
+    await until(lambda: reads)
+    async with socket.expect_event("framereceived", lambda frame: "Changed" in frame):
+        await site.change(changed, alt_text="Changed")
+    for _ in range(3):
+        await page.clock.run_for(1000)  # each change asks for another read
+    assert len(reads) == 1
+    await reads[0].continue_()
+    await expect(page.get_by_role("button", name="Show the picture")).to_be_visible()
