@@ -165,7 +165,7 @@ async def test_typed_crop_is_saved(studio: Studio, page: Page) -> None:
 
 async def test_same_file_for_a_covered_photo_is_explained(studio: Studio, page: Page) -> None:
     photo_id = await studio.upload("covered.jpg", 8)
-    cover = {"boxes": [[0, 0, 0.5, 0.5]]}
+    cover = {"regions": [[0, 0, 0.5, 0.5]]}
     assert await studio.api.status(f"/photos/{photo_id}/cover", "POST", json=cover) < 300
     await studio.finished(photo_id)
     await studio.open(page, f"photos/{photo_id}")
@@ -195,7 +195,7 @@ async def test_long_names_stay_on_a_phone_screen(studio: Studio, page: Page, lan
     await expect(page.locator("#toast")).to_contain_text(LONG)
     assert await page.evaluate(OFF_SCREEN) == []
 
-    await studio.api.json(f"/photos/{second}", "DELETE")
+    await studio.api.json(f"/photos/{second}", "DELETE", 202)
     loaded_parts = {
         f"review/decisions?owner={LONG}": ".log li",
         f"photos?owner={LONG}&folder={LONG}": ".tile",
@@ -214,7 +214,7 @@ async def test_trash_takes_the_name_of_an_owner(studio: Studio, page: Page, seen
     for owner, name in {"u-1": "Zoë Lee", "u-2": "Bo", "u-3": "Bo"}.items():
         await studio.api.status(f"/owners/{owner}", "PUT", json={"name": name})
         photo_id = await studio.upload(f"{owner}.jpg", 5, owner=owner)
-        await studio.api.json(f"/photos/{photo_id}", "DELETE")
+        await studio.api.json(f"/photos/{photo_id}", "DELETE", 202)
     await studio.open(page, "trash")
     field = page.get_by_role("textbox", name="Owner")
     await field.fill("Bo")

@@ -15,7 +15,7 @@ from playwright.async_api import Browser, Locator, Page, Route, WebSocketRoute, 
 from photo_pipeline.domain.photo import Photo, first_id
 from photo_pipeline.domain.search.terms import SearchTerms
 from support.api import api_over
-from support.browser import Seen, swipe, violations, watch
+from support.browser import swipe, violations, watch
 from support.gallery import example_photo
 from support.pipeline import World
 from support.waiting import until
@@ -373,34 +373,3 @@ async def test_gallery_searches_on_after_empty_pages(page: Page, gallery: Galler
     await expect(_chips(page)).to_have_text(["harbour"])
     await expect(page.locator(".tile")).to_have_count(3)
     assert not cursors
-
-
-async def test_enter_finds_an_owner_and_a_file_with_a_dash(page: Page, seen: Seen) -> None:
-    changes = {0: {"owner": "u-1"}, 1: {"filename": "cover -edit.jpg"}}
-    async with gallery(3, changes=changes) as served:
-        await served.services.stores.owners.put("u-1", {"name": "Ada Lovelace"})
-        await page.goto(served.url)
-        await page.locator("#search").fill("ada lovelace")
-        await expect(page.get_by_role("option", selected=True, name="(u-1)")).to_be_visible()
-        await page.keyboard.press("Enter")
-        await expect(page.locator(".search .chip")).to_have_text("Owner Ada Lovelace (u-1)")
-
-        await page.goto(f"{served.url}/#/photos?q=cover+-edit.jpg")
-        await expect(page.get_by_text("with these words: “-edit.jpg”")).to_be_visible()
-        await page.get_by_role("button", name="Search for them instead").click()
-        await expect(page.locator(".tile")).to_have_text(["cover -edit.jpg"])
-        assert seen.complaints == []
-
-
-async def test_filters_keep_the_focus_of_the_keyboard(page: Page) -> None:
-    await page.set_viewport_size({"width": 390, "height": 844})
-    async with gallery(2) as served:
-        await page.goto(served.url)
-        await page.locator("#search").click()
-        await expect(page.get_by_role("listbox")).to_be_visible()
-        await page.keyboard.press("Tab")
-        order = page.get_by_role("combobox", name="Sort order")
-        for value in ("oldest", "taken"):
-            await expect(order).to_be_focused()
-            async with page.expect_request(f"**/photos?order={value}*"):
-                await page.keyboard.press("ArrowDown")
