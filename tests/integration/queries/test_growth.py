@@ -160,8 +160,11 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
     "revisions": ("revisions_since", lambda _: (LATELY,)),
     "standings": ("standings", lambda _: ()),
     "counts": ("counts.by_status", lambda _: ()),
-    "newest": ("newest_id", lambda _: (None,)),
-    "newest before": ("newest_id", lambda photo: (photo.id,)),
+    "newest": ("cursors", lambda _: (Selection(statuses=NOT_DELETED), 1)),
+    "newest before": (
+        "cursors",
+        lambda photo: (Selection(statuses=NOT_DELETED, before=photo.id), 1),
+    ),
     "count between": ("counts.between", lambda photo: (photo.id, "f")),
     "count of a batch": ("counts.of_batches", lambda _: (["nothing"],)),
     "count under review": ("counts.under_review", lambda _: ()),

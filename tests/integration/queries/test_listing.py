@@ -248,9 +248,13 @@ async def test_direct_upload_sorts_by_upload_time(photos: Photos) -> None:
                 joined += page
                 before = getattr(page[-1], cursor)
             assert [photo.id for photo in joined] == expected, (limit, cursor)
-    assert await photos.newest_id(None) == late[2].sort_key
-    assert await photos.newest_id(late[2].sort_key) == second.id
-    assert await photos.newest_id(late[0].sort_key) == first.id
+    assert await photos.cursors(Selection(statuses=NOT_DELETED), 1) == [late[2].sort_key]
+    assert await photos.cursors(Selection(statuses=NOT_DELETED, before=late[2].sort_key), 1) == [
+        second.id
+    ]
+    assert await photos.cursors(Selection(statuses=NOT_DELETED, before=late[0].sort_key), 1) == [
+        first.id
+    ]
 
 
 async def test_direct_upload_counts_on_the_day_of_its_upload(photos: Photos) -> None:
@@ -299,9 +303,9 @@ async def test_unreadable_document_does_not_shorten_a_page(database: Database) -
 async def test_photos_are_counted_between_ids(photos: Photos) -> None:
     by_name = await _one_of_each(photos)
     ids = sorted(photo.id for name, photo in by_name.items() if name != "deleted")
-    assert await photos.newest_id(None) == ids[-1]
-    assert await photos.newest_id(ids[-1]) == ids[-2]
-    assert await photos.newest_id(ids[0]) is None
+    assert await photos.cursors(Selection(statuses=NOT_DELETED), 1) == [ids[-1]]
+    assert await photos.cursors(Selection(statuses=NOT_DELETED, before=ids[-1]), 1) == [ids[-2]]
+    assert await photos.cursors(Selection(statuses=NOT_DELETED, before=ids[0]), 1) == []
     assert await photos.counts.between("0", "f") == len(ids)
     assert await photos.counts.between(ids[1], ids[4]) == 3
 

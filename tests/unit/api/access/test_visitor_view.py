@@ -179,6 +179,7 @@ async def labels(world: World, ids) -> list[str]:
 @pytest.mark.parametrize("path", ["/photos?count=true&limit=1", "/labels?prefix=c", "/days"])
 async def test_repeated_request_counts_nothing(visitor: Caller, world, monkeypatch, path) -> None:
     monkeypatch.setattr("photo_pipeline.api.services.recent.MIN_TTL_S", 3600)
+    monkeypatch.setattr("photo_pipeline.api.endpoints.photos.days.MAX_CURSORS", 1)  # large days
     count = AsyncMock(return_value=2)
     monkeypatch.setattr(type(world.photos.counts), "selected", count)
     first = await visitor.json(path)

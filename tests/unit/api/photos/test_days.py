@@ -1,11 +1,16 @@
 """The photos of each day, in the reader's time zone."""
 
+from collections import Counter
 from datetime import UTC, datetime, timedelta
+from random import Random
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 from aiohttp import web
 
+from photo_pipeline.api.endpoints.photos import days as days_endpoint
+from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import first_id, utc_now
 from support.api import Client, api_over
@@ -93,3 +98,45 @@ async def test_first_and_last_day_of_the_calendar_are_empty(
 ) -> None:
     page = await _get(client, "/days", day=day, zone=zone)
     assert page["items"] == []
+
+
+async def _add_library(app: web.Application) -> dict[str, Counter[str]]:
+    """Add days of 1 to 12 photos before TIMES; return their counts for each order."""
+    random = Random(1)  # noqa: S311  # not for secrets
+    counts: dict[str, Counter[str]] = {"uploaded": Counter(), "taken": Counter()}
+    for day in range(30):
+        for _ in range(random.choice((1, 1, 2, 12))):
+            at = TIMES[0] - timedelta(days=2 + day, milliseconds=random.randrange(10**6))
+            taken_at = f"2019-07-{random.randint(1, 28):02}T10:00:00"
+            photo = make_photo(id=first_id(at), owner="ada", taken_at=taken_at)
+            await app[SERVICES].stores.photos.insert(photo)
+            counts["uploaded"][at.date().isoformat()] += 1
+            counts["taken"][taken_at[:10]] += 1
+    return counts
+
+
+@pytest.mark.parametrize("max_cursors", [1, 5, 1000])
+async def test_days_that_a_read_cuts_are_counted_whole(
+    app: web.Application, client: Client, monkeypatch: pytest.MonkeyPatch, max_cursors: int
+) -> None:
+    monkeypatch.setattr(days_endpoint, "MAX_CURSORS", max_cursors)
+    monkeypatch.setattr(days_endpoint, "LARGE_DAY", 10)
+    for order, expected in (await _add_library(app)).items():
+        counted, query = [], {"by": order, "owner": "ada", "limit": 7}
+        while query:
+            page = await _get(client, "/days", **query)
+            counted += [(item["day"], item["photos"]) for item in page["items"]]
+            query = page["next_cursor"] and query | {"cursor": page["next_cursor"]}
+        assert counted == sorted(expected.items(), reverse=True)
+
+
+@pytest.mark.parametrize("order", ["uploaded", "taken"])
+async def test_small_days_need_one_read(app: web.Application, client: Client, order: str) -> None:
+    expected = (await _add_library(app))[order]
+    photos = app[SERVICES].stores.photos
+    with (
+        patch.object(photos, "cursors", wraps=photos.cursors) as read,
+        patch.object(photos.counts, "selected", wraps=photos.counts.selected) as count,
+    ):
+        page = await _get(client, "/days", by=order, owner="ada", limit=200)
+    assert (len(page["items"]), read.call_count, count.call_count) == (len(expected), 1, 0)

@@ -3,15 +3,16 @@
 A page is counted in steps. Each step ends at a horizon: the oldest position that MongoDB can reach
 quickly. If the time is up before the page is full, the page is marked ``incomplete``.
 
-Photo ids sort by upload time, so a day of uploads is a range of ids. In the order by date taken,
-a position is a ``TakenKey``.
+Small days are counted from the cursors of their photos, many days with one query. A large day is
+counted in an index, which is cheaper than reading its photos.
 """
 
 import asyncio
-from collections.abc import Awaitable, Callable, Sequence
+from collections import Counter
+from collections.abc import Sequence
 from dataclasses import replace
-from datetime import date, datetime, time, timedelta
-from functools import cache, partial
+from datetime import date
+from functools import cache
 from time import monotonic
 from typing import Annotated, Final
 from zoneinfo import ZoneInfo, available_timezones
@@ -25,24 +26,26 @@ from photo_pipeline.api.contract.parts import PHOTOS, documented_page, optional_
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import page_response
 from photo_pipeline.api.services import SERVICES, Services
+from photo_pipeline.api.services.search.calendars import Calendar, TakenCalendar, UploadCalendar
 from photo_pipeline.api.services.search.ordered_pages import INCOMPLETE, TAKEN, OrderedPageQuery
 from photo_pipeline.api.services.search.photo_query import (
     ambiguous_words_field,
     selection_of,
 )
 from photo_pipeline.api.services.search.visitor_search import ViewedTerms, read_search
-from photo_pipeline.domain.photo import created_at, first_id
-from photo_pipeline.domain.search.taken_order import AFTER_PERIOD, TakenKey
-from photo_pipeline.domain.texts.capture_time import local_time
+from photo_pipeline.domain.search.taken_order import TakenKey
 from photo_pipeline.http.validation import OneOf, Several
-from photo_pipeline.storage.photos import ScopedPhotos, Selection
 from photo_pipeline.text.user_input import clean, find_word
 
 UPLOADED: Final = "uploaded"
-_DAY: Final = timedelta(days=1)
 
 MAX_COUNTED: Final = 1_000_000
 """A step ends once its days have this many photos, which take about a second to count."""
+
+CURSORS_PER_DAY: Final = 20  # one read has this many cursors for each day of the page
+MAX_CURSORS: Final = 1000
+LARGE_DAY: Final = 200
+"""After a day with this many photos, expect another, and read only the cursor that finds it."""
 
 
 @cache
@@ -104,19 +107,16 @@ class DayPage(BaseModel):
     )
 
 
-_Step = Callable[[DayQuery], Awaitable[DayPage]]
-
-
 @Endpoint("GET /days", for_visitors(for_owners(READ)), PHOTOS)
 async def list_days(request: web.Request) -> web.Response:
     """Count the photos of each day."""
     query = read_search(request, DayQuery)
     services = request.app[SERVICES]
     _check_cursor(query)
-    step = _choose_step(query, services)
+    calendar = _calendar(query, services)
     cache_key = ("days", request.query_string, query.view)
     read = services.recent.get if query.may_use_recent_counts else services.recent.share
-    page = await read(cache_key, lambda: _fill_page(query, step))
+    page = await read(cache_key, lambda: _fill_page(calendar, query))
     return page_response(request, "/days", page, page.next_cursor)
 
 
@@ -125,152 +125,84 @@ def _check_cursor(query: DayQuery) -> None:
     query.position(by_taken=query.by == TAKEN)
 
 
-def _choose_step(query: DayQuery, services: Services) -> _Step:
-    """Return the function that counts the next days for *query*."""
+def _calendar(query: DayQuery, services: Services) -> Calendar:
     photos = services.stores.photos
+    selection = selection_of(query, services)
     if query.by == TAKEN:
-        taken_selection = replace(selection_of(query, services), by_taken=True)
-        count_taken = _requested_taken_days if query.day else _scan_taken_days
-        return partial(count_taken, photos, taken_selection)
-    selection = selection_of(query, services) if query.has_terms else None
-    count_uploaded = _requested_upload_days if query.day else _scan_upload_days
-    return partial(count_uploaded, photos, selection)
+        return TakenCalendar(photos, selection)
+    return UploadCalendar(photos, selection, query.has_terms, ZoneInfo(query.zone))
 
 
-async def _fill_page(query: DayQuery, step: _Step) -> DayPage:
-    """Call *step* repeatedly and join its results, until the page is complete or time is up."""
+async def _fill_page(calendar: Calendar, query: DayQuery) -> DayPage:
+    """Take steps and join their results, until the page is complete or time is up."""
     deadline = query.deadline()
-    page = await step(query)
+    if query.day:
+        page = await _requested_days(calendar, query.day)
+    else:
+        page = await _step(calendar, query.cursor, query.limit)
     while page.incomplete and monotonic() < deadline:
         # If the page is already full, the limit is 0: the step only looks for a following day.
-        rest = {"cursor": page.next_cursor, "limit": query.limit - len(page.items)}
-        more = await step(query.model_copy(update=rest))
+        more = await _step(calendar, page.next_cursor, query.limit - len(page.items))
         page = more.model_copy(update={"items": [*page.items, *more.items]})
     page.ambiguous_words = query.ambiguous_words()
     return page
 
 
-async def _scan_upload_days(
-    photos: ScopedPhotos, selection: Selection | None, query: DayQuery
-) -> DayPage:
-    """Take one step: count the days of upload, from the cursor back to the horizon."""
-    zone = ZoneInfo(query.zone)
-    before = query.cursor
+async def _requested_days(calendar: Calendar, requested: Sequence[date]) -> DayPage:
+    """Count the photos of the *requested* days; omit empty days."""
+    days = sorted(set(requested), reverse=True)
+    counts = await asyncio.gather(*map(calendar.count, days))
+    items = [
+        Day(day=day, photos=count, cursor=calendar.cursor_before(day))
+        for day, count in zip(days, counts, strict=True)
+        if count != 0
+    ]
+    return DayPage(items=items, next_cursor=None)
+
+
+async def _step(calendar: Calendar, cursor: str | None, limit: int) -> DayPage:
+    """Count at most *limit* days, from *cursor* back to the horizon."""
+    photos = calendar.photos
+    horizon = await photos.horizon(calendar.after(cursor))
+    usual_size = min(CURSORS_PER_DAY * limit + 1, MAX_CURSORS)
+    size = usual_size
     days: list[Day] = []
-    horizon = None
-    up_to_horizon = None
-    if selection:
-        horizon = await photos.horizon(replace(selection, before=before))
-        up_to_horizon = replace(selection, until=horizon)
-    # Jump from one day with photos to the next. An index serves both the jump and the count.
-    while newest := await _newest_key(photos, up_to_horizon, before):
-        if _is_full(days, query.limit):
-            return DayPage(items=days, next_cursor=before, incomplete=len(days) < query.limit)
-        day = created_at(newest).astimezone(zone).date()
-        days.append(await _count_upload_day(photos, selection, day, zone))
-        before = _first_id_of_day(day, zone)
-    if not isinstance(horizon, str):  # there is no horizon, so all days are counted
-        return DayPage(items=days, next_cursor=None, incomplete=False)
+    while found := await photos.cursors(replace(calendar.after(cursor), until=horizon), size):
+        counts = Counter(map(calendar.day_at, found))
+        last_day = calendar.day_at(found[-1])
+        is_cut = len(found) == size or horizon is not None  # the last day may have more photos
+        for day, count in counts.items():
+            if day is None:
+                return DayPage(items=days, next_cursor=None, undated=await _undated(calendar))
+            start = calendar.cursor_before(day)
+            if _is_full(days, limit):
+                return DayPage(items=days, next_cursor=start, incomplete=len(days) < limit)
+            photo_count = await calendar.count(day) if is_cut and day == last_day else count
+            days.append(Day(day=day, photos=photo_count, cursor=start))
+            cursor = calendar.cursor_after(day)
+        if len(found) < size:
+            break
+        size = 1 if _photo_count(days[-1]) >= LARGE_DAY else usual_size
+    if horizon is None:  # all days are counted
+        return DayPage(items=days, next_cursor=None)
     # The next step begins at the horizon or after the last counted day, whichever is older.
-    next_start = min(horizon, before or horizon)
-    return DayPage(items=days, next_cursor=next_start, incomplete=True)
+    at_horizon = horizon.cursor if isinstance(horizon, TakenKey) else horizon
+    next_cursor = calendar.older(at_horizon, cursor or at_horizon)
+    return DayPage(items=days, next_cursor=next_cursor, incomplete=True)
+
+
+async def _undated(calendar: Calendar) -> Undated:
+    count = await calendar.photos.counts.selected(replace(calendar.selection, undated=True))
+    return Undated(photos=count, cursor=TakenKey("").cursor)
 
 
 def _is_full(days: Sequence[Day], limit: int) -> bool:
     """Return whether the step must end, because it has *limit* days or too many photos."""
-    # A count of None means that the day has too many photos to count.
-    photo_count = sum(MAX_COUNTED if day.photos is None else day.photos for day in days)
-    return len(days) == limit or photo_count >= MAX_COUNTED
+    return len(days) == limit or sum(map(_photo_count, days)) >= MAX_COUNTED
 
 
-async def _requested_upload_days(
-    photos: ScopedPhotos, selection: Selection | None, query: DayQuery
-) -> DayPage:
-    """Count the uploads of the days that the query lists in ``day``; omit empty days."""
-    # Omit 9999-12-31, which has no uploads. Its end cannot be computed, because no date follows.
-    days = sorted(set(query.day) - {date.max}, reverse=True)
-    zone = ZoneInfo(query.zone)
-    counted = await asyncio.gather(
-        *(_count_upload_day(photos, selection, day, zone) for day in days)
-    )
-    return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
-
-
-async def _requested_taken_days(
-    photos: ScopedPhotos, selection: Selection, query: DayQuery
-) -> DayPage:
-    """Count the photos taken on the days that the query lists in ``day``; omit empty days."""
-    days = sorted(set(query.day), reverse=True)
-    counted = await asyncio.gather(*(_count_taken_day(photos, selection, day) for day in days))
-    return DayPage(items=[day for day in counted if day.photos != 0], next_cursor=None)
-
-
-async def _scan_taken_days(photos: ScopedPhotos, selection: Selection, query: DayQuery) -> DayPage:
-    """Take one step: count the days taken, from the cursor back to the horizon."""
-    days: list[Day] = []
-    _, after = query.position(by_taken=True)
-    horizon = await photos.horizon(replace(selection, after_taken=after))
-    while latest := await photos.page(replace(selection, after_taken=after, until=horizon), 1):
-        taken_at = latest[0].taken_at
-        if taken_at is None:  # photos without a date come last
-            count = await photos.counts.selected(replace(selection, undated=True))
-            undated = Undated(photos=count, cursor=TakenKey("").cursor)
-            return DayPage(items=days, next_cursor=None, undated=undated)
-        day = local_time(taken_at).date()
-        if _is_full(days, query.limit):
-            start = TakenKey.before_day(day).cursor
-            return DayPage(items=days, next_cursor=start, incomplete=len(days) < query.limit)
-        days.append(await _count_taken_day(photos, selection, day))
-        after = TakenKey.before_day(day - _DAY)  # continue with the next older day
-    if not isinstance(horizon, TakenKey):  # there is no horizon, so all days are counted
-        return DayPage(items=days, next_cursor=None, incomplete=False)
-    # The next step begins at the horizon or after the last counted day, whichever is older.
-    next_start = min(horizon, after or horizon)
-    return DayPage(items=days, next_cursor=next_start.cursor, incomplete=True)
-
-
-async def _count_taken_day(photos: ScopedPhotos, selection: Selection, day: date) -> Day:
-    iso_day = day.isoformat()
-    first = selection.taken_from or ""
-    last = selection.taken_to or ""
-    # *first* and *last* are prefixes of times, such as "2024" or "2024-06-20T10:42"; "" means no
-    # limit. Count only the part of the day that is within them.
-    first = max(first, iso_day)
-    last = min(last, iso_day, key=lambda period: period + AFTER_PERIOD)
-    if first < last + AFTER_PERIOD:
-        one_day = replace(selection, taken_from=first, taken_to=last)
-        photo_count = await photos.counts.selected(one_day)
-    else:
-        photo_count = 0
-    return Day(day=day, photos=photo_count, cursor=TakenKey.before_day(day).cursor)
-
-
-def _first_id_of_day(day: date, zone: ZoneInfo) -> str:
-    return first_id(datetime.combine(day, time(), zone))
-
-
-async def _newest_key(
-    photos: ScopedPhotos, selection: Selection | None, before: str | None
-) -> str | None:
-    if selection is None:
-        return await photos.newest_id(before)
-    found = await photos.page(replace(selection, before=before), 1)
-    return found[0].sort_key if found else None
-
-
-async def _count_upload_day(
-    photos: ScopedPhotos, selection: Selection | None, day: date, zone: ZoneInfo
-) -> Day:
-    begin = _first_id_of_day(day, zone)
-    end = _first_id_of_day(day + _DAY, zone)
-    if selection is None:
-        photo_count = await photos.counts.between(begin, end)
-    else:
-        # Count only the part of the day that is within the period of the search.
-        first = max(begin, selection.begin or begin)
-        last = min(end, selection.end or end)
-        photo_count = await photos.counts.selected(replace(selection, begin=first, end=last))
-    return Day(day=day, photos=photo_count, cursor=end)
+def _photo_count(day: Day) -> int:
+    return MAX_COUNTED if day.photos is None else day.photos  # None: too many to count
 
 
 API_DOCS[list_days] = EndpointDoc(
