@@ -94,7 +94,7 @@ TESTED_WITH_TUS = {  # in test_tus.py
 }
 WITHOUT_PHOTOS = {
     *("GET /session", "POST /session", "DELETE /session", "GET /healthz", "GET /readyz"),
-    "POST /uploads/{id}",  # its own secret authorizes it
+    *("POST /uploads/{id}", "GET /downloads/{id}/zip"),  # their own secrets authorize them
 }
 REFUSED = {
     *("POST /uploads", "POST /tokens", "POST /photos/{id}/reprocess"),

@@ -237,7 +237,7 @@ async def _send(
 
 
 _EXAMPLE: Final = "Vb3kQ9"
-_EXAMPLES: Final = {
+_EXAMPLES: Final[dict[str, Any]] = {
     "originals": {"photos": {"ids": [PHOTO_ID]}},
     "pictures_for_a_website": {"photos": {"folder": "Iceland"}, "picture": "w1280"},
 }
