@@ -215,7 +215,7 @@ lock: $(VENV)/.dev ## Update the lock files after a change of pyproject.toml
 	echo py-rattler | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/rattler.lock
 	echo uv | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/uv.lock
 
-INSTALLED := --extra detect --extra s3 --extra pgvector --extra credentials --extra raw --extra jxl
+INSTALLED := --extra detect --extra s3 --extra pgvector --extra credentials --extra raw
 COMPILE := $(BIN)/uv pip compile -q --universal --generate-hashes --no-header \
 	--no-emit-index-url --no-emit-find-links
 

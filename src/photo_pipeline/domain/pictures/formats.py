@@ -116,8 +116,6 @@ FORMATS: Final[dict[str, ImageFormat]] = {
         content_type="image/jxl",
         suffixes=("jxl",),
         signature=rb"\xff\x0a|\0\0\0\x0cJXL ",
-        extra="jxl",
-        module="imagecodecs",
     ),
     "dng": ImageFormat(
         title="DNG",

@@ -2,14 +2,13 @@
 
 import io
 import struct
-import sys
 
 import imagecodecs
 import numpy as np
 import pytest
 from PIL import Image, ImageOps
 
-from photo_pipeline.errors import TooManyPixelsError, UnreadableImageError, UnsupportedFormatError
+from photo_pipeline.errors import TooManyPixelsError, UnreadableImageError
 from photo_pipeline.imaging.containers.jpeg_xl import MAX_METADATA_BYTES
 from photo_pipeline.imaging.decode.opening import open_noted, open_upright
 from photo_pipeline.imaging.decode.probe import probe
@@ -115,10 +114,3 @@ def test_truncated_container_is_noticed_in_the_header() -> None:
 def test_pixel_limit_applies_to_the_header() -> None:
     with pytest.raises(TooManyPixelsError):
         probe(io.BytesIO(jxl(CHART)), 96 * 64 - 1)
-
-
-def test_refusal_names_the_missing_extra(monkeypatch: pytest.MonkeyPatch) -> None:
-    data = jxl(CHART)
-    monkeypatch.setitem(sys.modules, "imagecodecs", None)
-    with pytest.raises(UnsupportedFormatError, match=r"install '\.\[jxl\]'"):
-        size_in_header(data)
