@@ -82,18 +82,22 @@ def with_palette(image: Image.Image) -> Image.Image:
     return indexed
 
 
+def white_value(image: Image.Image) -> float:
+    """Return the value of white in a picture that has one of the WIDE_MODES."""
+    if image.mode.startswith("I;16"):
+        return WHITE_16_BIT
+    _, highest = image.getextrema()
+    brightest = float(highest)  # type: ignore[arg-type]  # a number, because there is one band
+    return next((white for white in WHITES[image.mode] if brightest <= white), brightest)
+
+
 def _eight_bits(image: Image.Image) -> Image.Image:
     """Scale greys of more than 8 bits to L, or to LA if one grey value means transparent."""
+    gain = 255 / white_value(image)
+    transparent = None
     if image.mode.startswith("I;16"):
         transparent = image.info.get("transparency")
         image = image.convert("I")
-        white: float = WHITE_16_BIT
-    else:
-        transparent = None
-        _, highest = image.getextrema()
-        brightest = float(highest)  # type: ignore[arg-type]  # a number, because there is one band
-        white = next((white for white in WHITES[image.mode] if brightest <= white), brightest)
-    gain = 255 / white
     grey = image.point(lambda value: value * gain + 0.5).convert("L")
     if not isinstance(transparent, int):
         return Image.merge("L", (grey,))  # a copy without ``info``, which describes the old depth

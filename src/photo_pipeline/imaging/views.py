@@ -20,13 +20,12 @@ from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.containers.tiff import MAX_PREVIEWS, is_reduced
 from photo_pipeline.imaging.decode.animation import holdable, is_animated, open_frames
 from photo_pipeline.imaging.decode.colour import Gamut, to_srgb
-from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import hdr_light
+from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import hdr_transfer
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.opening import open_noted
 from photo_pipeline.imaging.gain_map.container import split
 from photo_pipeline.imaging.gain_map.display import MAP_ALONE, hdr_views
-from photo_pipeline.imaging.gain_map.luminance import from_luminance
-from photo_pipeline.imaging.gain_map.picture import GainMap, read_any_gain_map
+from photo_pipeline.imaging.gain_map.picture import GainMap, from_highlights, read_any_gain_map
 from photo_pipeline.imaging.modes import as_mode, on_background, on_grey
 from photo_pipeline.imaging.scale import fit, shrink
 
@@ -120,11 +119,11 @@ def _hdr(
 
 
 def _gain_map(data: bytes, edit: PhotoEdit | None) -> GainMap | None:
-    has_hdr_profile = hdr_light(reopened(data).info.get("icc_profile") or b"")
+    has_hdr_profile = hdr_transfer(reopened(data).info.get("icc_profile") or b"")
     if has_hdr_profile:
         opened = open_noted(data, 2 * SIDE, edit=edit)
-        if opened.light is not None:
-            return from_luminance(opened.light, opened.image)
+        if opened.highlights is not None:
+            return from_highlights(opened.highlights)
     return read_any_gain_map(data, SIDE, edit)
 
 

@@ -39,6 +39,7 @@ from photo_pipeline.imaging.checks.fidelity import Made, Reference
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
 from photo_pipeline.imaging.decode import animation
 from photo_pipeline.imaging.decode.colour import Gamut, to_srgb
+from photo_pipeline.imaging.decode.colour_spaces.conversion import Highlights
 from photo_pipeline.imaging.decode.opening import Opened, displayed_size, open_noted
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
 from photo_pipeline.imaging.encode import (
@@ -51,7 +52,7 @@ from photo_pipeline.imaging.encode import (
 from photo_pipeline.imaging.gain_map.renditions import GainMaps
 from photo_pipeline.imaging.graphics import encode_graphic, encode_photo, is_graphic
 from photo_pipeline.imaging.metadata.upload import Upload, fitted, read_upload
-from photo_pipeline.imaging.modes import as_mode, is_transparent, on_grey
+from photo_pipeline.imaging.modes import is_transparent, on_grey
 from photo_pipeline.imaging.resize.crop import WHOLE, shown_share, without_cutting
 from photo_pipeline.imaging.resize.framing import Framed, framed, render
 from photo_pipeline.imaging.resize.ground import on_ground
@@ -98,9 +99,7 @@ def resize(
     longest_side = max(plan.longest_side for plan in source.plans)
     gain_maps = GainMaps(notes)
     if parameters.hdr:
-        gain_maps.find(
-            source.data, source.image, source.light, longest_side, source.edit, source.gamut
-        )
+        gain_maps.find(source.data, source.highlights, longest_side, source.edit)
 
     stills = _Stills(source, notes, gain_maps)
     pictures: dict[str, Picture] = {}
@@ -182,7 +181,7 @@ def edited_original(original: bytes, edit: PhotoEdit) -> bytes:
 class _Source:
     """The original, decoded and edited, and the plans for its renditions.
 
-    ``displayed`` is its full size in pixels; ``image`` may be smaller. ``light`` is the luminance
+    ``displayed`` is its full size in pixels; ``image`` may be smaller. ``highlights`` are those
     of an HDR picture. ``kept`` has the metadata fields that renditions keep.
     """
 
@@ -191,7 +190,7 @@ class _Source:
     displayed: tuple[int, int]
     image: Image.Image
     gamut: Gamut
-    light: Image.Image | None
+    highlights: Highlights | None
     notes: Sequence[Note]
     upload: Upload
     kept: Mapping[str, str]
@@ -235,7 +234,7 @@ def _read(
     opened = _open(original, displayed, parameters)
     upload = read_upload(original)
     texts = upload if texts_file is None else read_upload(texts_file)
-    framing = parameters.framing or _measure(opened.image, displayed, parameters)
+    framing = parameters.framing or _measure(opened.image, upload, displayed, parameters)
     subject = Subject(focal_point=parameters.focal_point)
     wanted = [with_background_in(opened.gamut, rendition) for rendition in parameters.wanted]
     plans = framed(
@@ -256,7 +255,7 @@ def _read(
         displayed=displayed,
         image=opened.image,
         gamut=opened.gamut,
-        light=opened.light,
+        highlights=opened.highlights,
         notes=opened.notes,
         upload=upload,
         kept=texts.fields_to_write(parameters.metadata),
@@ -270,18 +269,25 @@ def _read(
 
 
 def _measure(
-    image: Image.Image, displayed: tuple[int, int], parameters: ResizeParameters
+    image: Image.Image, upload: Upload, displayed: tuple[int, int], parameters: ResizeParameters
 ) -> Framing:
     """Return as much of the framing as the renditions need.
 
     Unless a rendition is cropped, the search for faces is left to the ``detect`` stage.
     """
-    graphic = parameters.size_of == "graphic" or is_graphic(image)
+    graphic = _is_graphic(image, upload, parameters)
     framing = Framing(size=displayed, graphic=graphic, faces=parameters.faces or None)
     plans = framed(parameters.wanted, displayed, Subject())
     if parameters.focal_point or all(plan.region == WHOLE for plan in plans):
         return framing
     return _with_saliency(_with_faces(framing, image), image)
+
+
+def _is_graphic(image: Image.Image, upload: Upload, parameters: ResizeParameters) -> bool:
+    if parameters.size_of:  # the source may be a rendition, which is scaled and has no exposure
+        return parameters.size_of == "graphic"
+    is_from_camera = "exposure_time" in upload.metadata.texts  # an even sky looks like a graphic
+    return not is_from_camera and is_graphic(image)
 
 
 def _with_faces(framing: Framing, image: Image.Image) -> Framing:
@@ -361,10 +367,10 @@ class _Stills:
     def _sharpened(self, plan: Framed, image: Image.Image) -> Image.Image:
         """Return a sharpened copy for encoding; smaller renditions are scaled from *image*."""
         source = self._source
-        if not source.sharpen or is_transparent(source.image):  # a cut-out would get a fringe
+        if not source.sharpen:
             return image
         scale = plan.longest_side / max(source.displayed)
-        return sharpen(as_mode(image, "RGB"), source.sharpen, scale)
+        return sharpen(image, source.sharpen, scale)
 
 
 def _labels(upload: Upload, wanted: MetadataParameters) -> dict[str, Any]:

@@ -1,10 +1,12 @@
-"""Formats whose decoder is an extra, from the upload to the renditions, in real processes."""
+"""Formats that need LibRaw or imagecodecs, from the upload to the renditions, in real processes."""
 
 import io
 import re
 from pathlib import Path
 from typing import Any
 
+import imagecodecs
+import numpy as np
 from PIL import Image
 
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
@@ -57,6 +59,12 @@ async def test_optional_formats_pass_every_stage(fleet: Fleet, tmp_path: Path) -
             _, copy = await download(photo["id"], rendition)
             assert Image.open(io.BytesIO(copy)).size == size
             assert "gps" not in read_metadata(copy).groups
+
+    pq_values = 4 * np.asarray(cat, np.uint16)
+    options = {"speed": 10, "bitspersample": 10, "primaries": 9, "transfer": 16}
+    hdr = await processed("a.avif", imagecodecs.avif_encode(pq_values, **options))
+    assert hdr["status"] == "done", hdr
+    assert "hdr" in [view["name"] for view in hdr["detection"]["views"]]
 
     undecodable = dng(cat, previews=[save(cat, "JPEG")], sensor_tags={259: (SHORT, [52546])})
     held = await processed("b.dng", undecodable)

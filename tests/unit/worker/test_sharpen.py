@@ -4,7 +4,8 @@ from io import BytesIO
 
 import numpy as np
 import pytest
-from PIL import Image, ImageDraw
+from PIL import ExifTags, Image, ImageDraw
+from PIL.TiffImagePlugin import IFDRational
 from pydantic import ValidationError
 
 from photo_pipeline.domain.presets.resize import ResizeParameters
@@ -71,16 +72,46 @@ def cut_out() -> bytes:
     return save(image, compress_level=1)
 
 
-@pytest.mark.parametrize("make", [chart, cut_out])
 @pytest.mark.parametrize("format_", ["auto", "jpeg"])
-async def test_graphics_and_cut_outs_stay_as_they_are(make, format_: str) -> None:
+async def test_graphics_stay_as_they_are(format_: str) -> None:
     service = Service()
     renditions = [{"name": "large", "width": 400, "format": format_}]
     preset = {"sizes": [], "renditions": renditions, "focal_point": (0.2, 0.5)}
-    plain = await service.upload(make(), **preset)
-    sharp = await service.upload(make(), sharpen=1, **preset)
+    plain = await service.upload(chart(), **preset)
+    sharp = await service.upload(chart(), sharpen=1, **preset)
     for name in ("large", "w240.jpg", "w160-1x1.png"):
         assert await service.download(sharp, name) == await service.download(plain, name)
+
+
+def test_cut_out_is_sharpened_except_along_its_edge() -> None:
+    preset = {"sizes": (), "renditions": [{"name": "a", "width": 300, "format": "png"}]}
+    outputs = (resize(cut_out(), ResizeParameters(sharpen=each, **preset)) for each in (0, 1))
+    plain, sharp = (np.asarray(Image.open(BytesIO(each.pictures[0].data))) for each in outputs)
+    edge = np.flatnonzero(plain[0, :, 3] < 255)[0] - 1  # the last opaque column
+    assert detail(Image.fromarray(sharp[:, :edge])) > 1.3 * detail(Image.fromarray(plain[:, :edge]))
+    assert np.array_equal(sharp[:, edge:], plain[:, edge:])
+    assert np.array_equal(sharp[..., 3], plain[..., 3])
+
+
+def test_bands_leave_no_seams() -> None:
+    """The result is the same for the transposed picture, whose bands run the other way."""
+    image = Image.merge("RGB", [gaussian_noise((65, 97), 12, seed) for seed in range(3)])
+    transposed = sharpen(image.transpose(Image.Transpose.TRANSPOSE), 1, 0.1)
+    assert sharpen(image, 1, 0.1) == transposed.transpose(Image.Transpose.TRANSPOSE)
+
+
+async def test_photo_with_an_exposure_is_not_taken_for_a_graphic() -> None:
+    exif = Image.Exif()
+    exif[ExifTags.IFD.Exif] = {ExifTags.Base.ExposureTime: IFDRational(1, 500)}
+    service = Service()
+    assert (await service.upload(chart(), sizes=[600])).resizing.is_graphic
+    data = save(Image.open(BytesIO(chart())), exif=exif)
+    renditions = [{"name": "whole", "width": 600, "format": "png"}]  # loses the exposure
+    preset = {"sizes": [], "renditions": renditions}
+    plain, sharp = [await service.upload(data, sharpen=each, **preset) for each in (0, 1)]
+    assert not sharp.resizing.is_graphic
+    sizes = [await service.view(photo, "w240.png") for photo in (plain, sharp)]
+    assert detail(sizes[1]) > 1.15 * detail(sizes[0])
 
 
 @pytest.mark.parametrize(

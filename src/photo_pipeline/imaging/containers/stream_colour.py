@@ -1,4 +1,4 @@
-"""Read the colour space that the video stream of a HEIC or AVIF declares.
+"""Read the colour space and the bit depth that the video stream of a HEIC or AVIF declares.
 
 The decoders know the colour space, but their Python bindings report only the container's. In the
 stream it follows many fields of variable length, which these parsers skip. Comments name the fields
@@ -27,19 +27,33 @@ SCALING_LIST_SIZES: Final = 6 * (16,) + 6 * (64,) + 8 * (65,)  # 4x4, 8x8, and l
 def read_stream_colour(data: Data) -> tuple[int, int]:
     """Return primaries and transfer (ITU-T H.273) of the main picture, or of its first tile."""
     with suppress(*DAMAGE, KeyError):
-        metas, _ = heif_picture.read_metas(data)
-        boxes = heif_picture.boxes_by_kind(data, metas[-1])
-        main = heif_picture.primary_item(data, boxes[b"pitm"])
-        references = heif_items.read_references(data, boxes[b"iref"]) if b"iref" in boxes else {}
-        item = references.get((b"dimg", main), (main,))[0]  # the first tile, if there are tiles
-        for box in heif_items.read_properties(data, boxes[b"iprp"], item):
-            if box.kind == b"hvcC":
-                return _hevc_colour(_find_sps(_Bits(data, box.start, box.end)))
-            if box.kind == b"av1C":
-                extents = heif_items.read_locations(data, boxes)[item]
-                bits = _Bits(data, *extents[0])
-                return _av1_colour(_find_sequence_header(bits))
+        kind, bits = _find_stream_header(data)
+        return _hevc_colour(bits) if kind == b"hvcC" else _av1_colour(bits)
     return heif_picture.UNSPECIFIED_COLOUR
+
+
+def read_av1_depth(data: Data) -> int:
+    """Return the bits a channel of an AVIF's main picture, or 8 if they cannot be read."""
+    with suppress(*DAMAGE, KeyError):
+        _, bits = _find_stream_header(data)
+        return _av1_depth(bits)
+    return 8
+
+
+def _find_stream_header(data: Data) -> tuple[bytes, "_Bits"]:
+    """Return the kind of the codec's box, and the header of the main picture or its first tile."""
+    metas, _ = heif_picture.read_metas(data)
+    boxes = heif_picture.boxes_by_kind(data, metas[-1])
+    main = heif_picture.primary_item(data, boxes[b"pitm"])
+    references = heif_items.read_references(data, boxes[b"iref"]) if b"iref" in boxes else {}
+    item = references.get((b"dimg", main), (main,))[0]  # the first tile, if there are tiles
+    for box in heif_items.read_properties(data, boxes[b"iprp"], item):
+        if box.kind == b"hvcC":
+            return box.kind, _find_sps(_Bits(data, box.start, box.end))
+        if box.kind == b"av1C":
+            extents = heif_items.read_locations(data, boxes)[item]
+            return box.kind, _find_sequence_header(_Bits(data, *extents[0]))
+    raise BrokenContainerError("the picture has no known codec")
 
 
 class _Bits:
@@ -164,6 +178,14 @@ def _find_sequence_header(bits: _Bits) -> _Bits:
 
 
 def _av1_colour(bits: _Bits) -> tuple[int, int]:
+    _av1_depth(bits)
+    if bits.read():  # color_description_present_flag
+        return bits.read(8), bits.read(8)
+    return heif_picture.UNSPECIFIED_COLOUR
+
+
+def _av1_depth(bits: _Bits) -> int:
+    """Read the sequence header up to its colour description, and return the bit depth."""
     profile = bits.read(3)
     is_reduced = bits.read(2) & 1  # reduced_still_picture_header
     if is_reduced:
@@ -184,13 +206,11 @@ def _av1_colour(bits: _Bits) -> tuple[int, int]:
             bits.read()  # seq_force_integer_mv
         bits.read(3 if has_order_hints else 0)  # order_hint_bits
     bits.read(3)  # superres, cdef, restoration
-    has_high_bitdepth = bits.read()
-    if has_high_bitdepth and profile > 1:
-        bits.read()  # twelve_bit
+    depth = 10 if bits.read() else 8  # high_bitdepth
+    if depth > 8 and profile > 1 and bits.read():  # noqa: PLR2004  # twelve_bit
+        depth = 12
     bits.read(0 if profile == 1 else 1)  # mono_chrome
-    if bits.read():  # color_description_present_flag
-        return bits.read(8), bits.read(8)
-    return heif_picture.UNSPECIFIED_COLOUR
+    return depth
 
 
 def _skip_operating_points(bits: _Bits) -> None:

@@ -11,9 +11,12 @@ from PIL.ImageFile import ImageFile
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.imaging.decode import orientation
 from photo_pipeline.imaging.decode.colour import Gamut, to_gamut
+from photo_pipeline.imaging.decode.colour_spaces.conversion import find_conversion
 from photo_pipeline.imaging.decode.edit import apply_edit
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
+from photo_pipeline.imaging.decode.playback import played_frames
 from photo_pipeline.imaging.decode.readers.gif import MAX_FRAMES
+from photo_pipeline.imaging.decode.samples import eight_bit_samples
 from photo_pipeline.imaging.modes import as_mode, plain
 from photo_pipeline.imaging.scale import Region, shrink
 from photo_pipeline.moved_names import forward_moved_names
@@ -28,8 +31,6 @@ MIN_DURATION_MS: Final = 11
 """Browsers show a frame for 100 ms if its stated duration is 10 ms or less."""
 USUAL_DURATION_MS: Final = 100
 
-ANIMATED: Final = frozenset({"GIF", "PNG", "WEBP", "AVIF"})
-"""Pillow's names of the formats whose further pictures are frames, not pages or previews."""
 DEFAULT_PLAYS: Final = {"AVIF": 0}
 """The play count of a file that states none: an AVIF loops forever, others play once."""
 MAX_PLAYS: Final = 0xFFFF  # the largest play count that a WebP can store
@@ -59,7 +60,7 @@ def frame_count(data: bytes) -> int:
     """
     source = reopened(data)
     with only_our_errors():
-        return len(_played(source))
+        return len(played_frames(source))
 
 
 def is_animated(data: bytes) -> bool:
@@ -67,7 +68,7 @@ def is_animated(data: bytes) -> bool:
     source = reopened(data)
     with only_our_errors():
         # Unlike the length, `stop` also counts the still picture that may begin an animated PNG.
-        return _played(source).stop > 1
+        return played_frames(source).stop > 1
 
 
 def holdable(data: bytes, size: tuple[int, int]) -> bool:
@@ -75,7 +76,7 @@ def holdable(data: bytes, size: tuple[int, int]) -> bool:
     width, height = size
     source = reopened(data)
     with only_our_errors():
-        count = len(_played(source))
+        count = len(played_frames(source))
         return (
             count <= MAX_FRAMES
             and count * source.width * source.height <= MAX_DECODED_PIXELS
@@ -133,7 +134,8 @@ def _shown(
     edit: PhotoEdit | None,
     gamut: Gamut,
 ) -> Iterator[tuple[Image.Image, int]]:
-    for number in _played(source):
+    conversion = find_conversion(source, gamut)
+    for number in played_frames(source):
         source.seek(number)
         source.load()
         duration = round(source.info.get("duration", 0))
@@ -144,19 +146,13 @@ def _shown(
         width, height = frame.size
         left, top, right, bottom = crop
         region = (left * width, top * height, right * width, bottom * height)
-        image = to_gamut(shrink(frame, size, region), source.info.get("icc_profile"), gamut)
+        image = shrink(frame, size, region)
+        if conversion:
+            image = conversion.apply(eight_bit_samples(image)).image
+        else:
+            image = to_gamut(image, source.info.get("icc_profile"), gamut)
         image = as_mode(image, "RGBA" if image.mode.endswith("A") else "RGB")
         image.info = {}
         if duration < MIN_DURATION_MS:
             duration = USUAL_DURATION_MS
         yield image, duration
-
-
-def _played(source: ImageFile) -> range:
-    """Return the indexes of the frames.
-
-    An animated PNG may begin with a still picture, for readers without APNG support.
-    """
-    count = int(getattr(source, "n_frames", 1)) if source.format in ANIMATED else 1
-    begins_with_still = source.info.get("default_image") and count > 1
-    return range(1 if begins_with_still else 0, count)

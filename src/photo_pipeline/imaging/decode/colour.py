@@ -57,6 +57,11 @@ def is_usable(profile: bytes, mode: str) -> bool:
     return _transform(profile, mode, Gamut.SRGB) is not BROKEN
 
 
+def changes_colours(profile: bytes, mode: str, gamut: Gamut) -> bool:
+    """Return whether ``to_gamut`` would convert a picture of *mode* with *profile*."""
+    return not isinstance(_transform(profile, mode, gamut), str)
+
+
 def fitting_gamut(profile: bytes | None, mode: str) -> Gamut:
     """Return Display P3 for an RGB picture whose *profile* has colours that sRGB lacks."""
     is_wide = profile and mode in {"RGB", "RGBA"} and _is_wide(profile)

@@ -16,8 +16,13 @@ from photo_pipeline.errors import PhotoPipelineError, UnreadableImageError
 from photo_pipeline.imaging.containers.jpeg_segments import EOI
 from photo_pipeline.imaging.decode import orientation, pixel_shape
 from photo_pipeline.imaging.decode.colour import Gamut, fitting_gamut, is_usable, to_gamut
-from photo_pipeline.imaging.decode.colour_spaces.luminance import luminance
-from photo_pipeline.imaging.decode.colour_spaces.sixteen_bits import deep_colours
+from photo_pipeline.imaging.decode.colour_spaces.conversion import (
+    MAP_REDUCTION,
+    ColourConversion,
+    ConvertedPicture,
+    Highlights,
+    find_conversion,
+)
 from photo_pipeline.imaging.decode.edit import ORIENTATIONS, cover, cut, size_of, turned
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.jpeg.reduced import load_reduced, spread
@@ -29,16 +34,22 @@ from photo_pipeline.imaging.decode.jpeg.truncation import (
     is_whole,
     may_be_filled,
 )
+from photo_pipeline.imaging.decode.playback import is_playable
 from photo_pipeline.imaging.decode.readers.tiff import is_negative
+from photo_pipeline.imaging.decode.samples import (
+    colour_mode,
+    deep_samples,
+    eight_bit_samples,
+    is_deep,
+)
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
-from photo_pipeline.imaging.decode.still_frame import is_playable, still_frame
+from photo_pipeline.imaging.decode.still_frame import still_frame
 from photo_pipeline.imaging.modes import as_mode, plain
-from photo_pipeline.imaging.scale import Region, fit, shrink
+from photo_pipeline.imaging.scale import BILINEAR, Region, fit, shrink
 from photo_pipeline.moved_names import forward_moved_names
 
 forward_moved_names(__name__)
 
-DECODING_BYTES_PER_PIXEL: Final = 8  # an estimate that stages of earlier releases may import
 _TRUNCATED: Final = "The image cannot be read: the file is truncated"
 
 
@@ -46,12 +57,12 @@ _TRUNCATED: Final = "The image cannot be read: the file is truncated"
 class Opened:
     """A picture, and notes on defects of its file.
 
-    ``light`` is the downscaled luminance of an HDR picture (PQ or HLG), in mode F; white is 1.
+    ``highlights`` are those of a PQ or HLG picture, at the size of its gain map.
     """
 
     image: Image.Image
     notes: tuple[Note, ...]
-    light: Image.Image | None = None
+    highlights: Highlights | None = None
     gamut: Gamut = Gamut.SRGB
 
 
@@ -134,7 +145,8 @@ def _open(
 
     # Read orientation and colour space from the header, and plan the crop.
     turn = orientation.orientation(source)
-    deep_colour = deep_colours(source)
+    gamut = _gamut(source, colour_mode(source), wide_gamut=wide_gamut)
+    conversion = find_conversion(source, gamut)
     upright_crop = None
     if edit and edit.crop:
         upright_crop = edit.kept_area(pixel_shape.displayed_size(source, turn))
@@ -147,34 +159,70 @@ def _open(
     with only_our_errors():
         # A reduced picture would be too small for a crop, and mix its edges with what lies outside.
         decoding_box = None if stored_crop else box
-        source, size, region = _decoded(source, data, decoding_box, tolerance, strict=strict)
-        image = _covered(plain(source), covered, reduced_from=full_size if region else None)
+        if conversion:
+            size = _wanted_size(source, decoding_box)
+            region = None
+            image, highlights = _converted(source, data, conversion, strict=strict)
+        else:
+            source, size, region = _decoded(source, data, decoding_box, tolerance, strict=strict)
+            image = plain(source)
+            highlights = None
+            gamut = _gamut(source, image.mode, wide_gamut=wide_gamut)  # a DNG has its profile now
+            if is_negative(source):
+                image = ImageChops.invert(image)
+        image = _covered(image, covered, reduced_from=full_size if region else None)
         if stored_crop:
+            image = plain(cut(image, stored_crop))  # drops the alpha if the crop is opaque
             size = size_of(stored_crop, size)
             if box is not None:
                 size = fit(size, box)
-        profile = source.info.get("icc_profile")  # Pillow stores None for an incomplete profile
-        gamut = fitting_gamut(profile, image.mode) if wide_gamut else Gamut.SRGB
-        hdr = luminance(cut(image, stored_crop) if stored_crop else image, size, profile or b"")
-        if deep_colour:
-            deep_colour.convert(image, data, gamut)
-            cover(image, covered)  # the conversion has read the low bytes from the file
-        if stored_crop:
-            image = plain(cut(image, stored_crop))  # drops the alpha if the crop is opaque
-        if is_negative(source):
-            image = ImageChops.invert(image)
 
     # Shrink first, so that colour conversion and rotation have fewer pixels to process.
     image = shrink(image, size, region)
     notes: tuple[Note, ...] = ()
-    if "icc_profile" in source.info and not is_usable(profile or b"", image.mode):
-        notes = (Note("profile_ignored", "The colour profile is damaged or does not match."),)
-    image = to_gamut(image, None if deep_colour else profile, gamut)
+    if not conversion:
+        notes = _profile_notes(source, image.mode)
+        image = to_gamut(image, source.info.get("icc_profile"), gamut)
     image = turned(orientation.upright(image, turn), edit)
-    hdr = hdr and turned(orientation.upright(hdr, turn), edit)
     image = as_mode(image, "RGBA" if image.mode.endswith("A") else "RGB")
     image.info = {}
-    return Opened(image, notes, hdr, gamut)
+    if highlights is None or image.mode == "RGBA":  # a background must not get the photo's gains
+        return Opened(image, notes, gamut=gamut)
+    levels = _map_levels(highlights.levels, covered, stored_crop, size)
+    levels = turned(orientation.upright(levels, turn), edit)
+    return Opened(image, notes, highlights._replace(levels=levels), gamut)
+
+
+def _gamut(source: ImageFile, mode: str, *, wide_gamut: bool) -> Gamut:
+    return fitting_gamut(source.info.get("icc_profile"), mode) if wide_gamut else Gamut.SRGB
+
+
+def _profile_notes(source: ImageFile, mode: str) -> tuple[Note, ...]:
+    profile = source.info.get("icc_profile")  # Pillow stores None for an incomplete profile
+    if "icc_profile" not in source.info or is_usable(profile or b"", mode):
+        return ()
+    return (Note("profile_ignored", "The colour profile is damaged or does not match."),)
+
+
+def _converted(
+    source: ImageFile, data: bytes, conversion: ColourConversion, *, strict: bool
+) -> ConvertedPicture:
+    """Decode *source* at its full size and depth, and convert its colours."""
+    if is_deep(source):
+        return conversion.apply(deep_samples(source, data))
+    source, _, _ = _decoded(source, data, box=None, tolerance=0, strict=strict)
+    return conversion.apply(eight_bit_samples(plain(source)))
+
+
+def _map_levels(
+    levels: Image.Image, covered: list[Area], crop: Area | None, size: Size
+) -> Image.Image:
+    """Cover and crop the *levels* of highlights, and shrink them for a picture of *size*."""
+    cover(levels, covered, colour=(0, 0, 0))  # no gain, so that a cover does not glow
+    if crop:
+        levels = cut(levels, crop)
+    longest_side = max(1, max(size) // MAP_REDUCTION)
+    return shrink(levels, fit(size, longest_side), by=BILINEAR)
 
 
 def _covered_areas(source: ImageFile, edit: PhotoEdit | None) -> list[Area]:
@@ -238,13 +286,18 @@ def _decoded(
     return source, size, region
 
 
+def _wanted_size(source: ImageFile, box: int | None) -> Size:
+    full_size = pixel_shape.square_size(source)
+    return full_size if box is None else fit(full_size, box)
+
+
 def _decode(
     source: ImageFile, box: int | None, tolerance: float
 ) -> tuple[tuple[int, int], Region | None]:
     """Decode *source* in place; return the size to resample to, and the region to take it from."""
-    full_size = pixel_shape.square_size(source)
-    size = full_size if box is None else fit(full_size, box)
-    if box is not None and isinstance(source, JpegImageFile) and full_size == source.size:
+    size = _wanted_size(source, box)
+    has_square_pixels = pixel_shape.square_size(source) == source.size
+    if box is not None and isinstance(source, JpegImageFile) and has_square_pixels:
         return load_reduced(source, size, tolerance)
     is_reduced = source.format == "DNG" and source.draft(None, size)
     source.load()

@@ -5,11 +5,9 @@ from contextlib import suppress
 from typing import Final
 
 from PIL import Image, ImageStat
-from PIL.ImageFile import ImageFile
 
 from photo_pipeline.domain.pictures.edit import Area
 from photo_pipeline.errors import PhotoPipelineError
-from photo_pipeline.imaging.decode.animation import ANIMATED
 from photo_pipeline.imaging.decode.edit import cover
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 
@@ -18,13 +16,6 @@ MAX_SEARCHED_PIXELS: Final = 50_000_000  # of all frames together: about a secon
 MIN_CONTRAST: Final = 10.0
 """Contrast is the sum of the channels' standard deviations. Less than this is compression noise."""
 SAMPLE_SIZE: Final = (64, 64)
-
-
-def is_playable(source: ImageFile) -> bool:
-    """Return whether *source* has a second frame, without counting all frames."""
-    with suppress(PhotoPipelineError), only_our_errors():
-        return source.format in ANIMATED and bool(getattr(source, "is_animated", False))
-    return False
 
 
 def still_frame(data: bytes, covered: Sequence[Area] = ()) -> int:

@@ -3,7 +3,7 @@
 import io
 from dataclasses import dataclass, replace
 from math import inf
-from typing import Final, Self
+from typing import Final, Self, cast
 
 from PIL import Image
 
@@ -11,7 +11,7 @@ from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.errors import UnreadableImageError
-from photo_pipeline.imaging.decode.colour_spaces.luminance import MAP_REDUCTION
+from photo_pipeline.imaging.decode.colour_spaces.conversion import MAP_REDUCTION, Highlights
 from photo_pipeline.imaging.decode.edit import apply_edit
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened
 from photo_pipeline.imaging.decode.orientation import orientation, upright
@@ -28,6 +28,7 @@ SHAPE_TOLERANCE: Final = 0.03
 that a program without gain map support has cropped or rotated the photo."""
 TYPICAL_METADATA: Final = GainMapMetadata.checked((0, 3), [Gain(0, 3, 1, 0, 0)])
 """The metadata to assume for an iPhone's map if its headroom was stripped along with the EXIF."""
+MIN_HEADROOM: Final = 0.25  # Highlights need a gain of this many stops to be worth a gain map.
 LEAST_GAIN: Final = (0, 0, 0)  # for covered regions, which must not glow on an HDR screen
 
 
@@ -77,6 +78,17 @@ class GainMap:
 def can_carry(picture: Picture) -> bool:
     """Return whether *picture* is large enough for a gain map, and in a format that can have it."""
     return picture.format == "jpeg" and max(picture.width, picture.height) >= MIN_HDR_SIDE
+
+
+def from_highlights(highlights: Highlights) -> GainMap | None:
+    """Return the gain map that undoes the tone mapping, or None if its gains are negligible."""
+    levels, max_stops = highlights
+    _, max_level = cast("tuple[int, int]", levels.getextrema())
+    headroom = round(max_stops * max_level / 255, 2)
+    if headroom < MIN_HEADROOM:
+        return None
+    gain = Gain(min_stops=0, max_stops=max_stops, gamma=1, offset_sdr=0, offset_hdr=0)
+    return GainMap(levels, GainMapMetadata.checked((0, headroom), [gain]))
 
 
 def read_gain_map(data: bytes, side: float, edit: PhotoEdit | None = None) -> GainMap | None:

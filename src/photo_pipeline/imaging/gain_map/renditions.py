@@ -4,17 +4,18 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
-from PIL import Image
-
 from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
 from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.stage import HDR, Note, Picture
 from photo_pipeline.errors import PhotoPipelineError
-from photo_pipeline.imaging.decode.colour import Gamut
-from photo_pipeline.imaging.decode.colour_spaces.luminance import MAP_REDUCTION
+from photo_pipeline.imaging.decode.colour_spaces.conversion import MAP_REDUCTION, Highlights
 from photo_pipeline.imaging.gain_map.container import split
-from photo_pipeline.imaging.gain_map.luminance import from_luminance
-from photo_pipeline.imaging.gain_map.picture import GainMap, can_carry, read_gain_map
+from photo_pipeline.imaging.gain_map.picture import (
+    GainMap,
+    can_carry,
+    from_highlights,
+    read_gain_map,
+)
 from photo_pipeline.imaging.scale import Region
 
 OMITTED: Final = "hdr_omitted"
@@ -28,22 +29,15 @@ class GainMaps:
         self._photo_map: GainMap | None = None
 
     def find(
-        self,
-        photo: bytes,
-        picture: Image.Image,
-        light: Image.Image | None,
-        side: float,
-        edit: PhotoEdit | None = None,
-        gamut: Gamut = Gamut.SRGB,
+        self, photo: bytes, highlights: Highlights | None, side: float, edit: PhotoEdit | None
     ) -> None:
-        """Read the gain map of the file *photo*, or compute that of an HDR picture.
+        """Read the gain map of the file *photo*, or make one of a PQ or HLG picture's *highlights*.
 
-        *picture* is the tone-mapped photo in *gamut*, and *light* its HDR luminance, if any. *side*
-        is the photo's longest side at the largest rendition's scale. All three are taken after the
-        *edit*.
+        *side* is the photo's longest side at the largest rendition's scale. It and *highlights* are
+        taken after the *edit*.
         """
-        if light is not None:
-            self._photo_map = from_luminance(light, picture, gamut)
+        if highlights is not None:
+            self._photo_map = from_highlights(highlights)
             return
         try:
             self._photo_map = read_gain_map(photo, side / MAP_REDUCTION, edit)

@@ -1,1 +1,1 @@
-"""Convert CMYK, HDR and 16-bit colours to sRGB."""
+"""Convert CMYK, HDR and deep colour to sRGB or Display P3."""

@@ -2,11 +2,10 @@
 
 import struct
 from collections.abc import Iterator, Sequence
-from functools import lru_cache
-from math import exp, log1p
 from operator import mul
 from typing import Final
 
+Tags = dict[bytes, bytes]
 Vector = tuple[float, float, float]
 
 D65: Final = (0.3127, 0.3290)
@@ -25,22 +24,15 @@ GAMMAS: Final = {4: 2.2, 5: 2.8, 8: 1.0}
 """Gamma by H.273 code point. All other SDR values mean the sRGB curve."""
 PQ, HLG = 16, 18
 HDR: Final = frozenset({PQ, HLG})
-WHITE_NITS: Final = 203.0  # cd/m², the reference white of ITU-R BT.2408
-PEAK_NITS: Final = 1000.0  # cd/m², of the display that HLG is made for (BT.2100)
-KNEE: Final = 0.9
-"""Highlights above this share of white are compressed, for detail up to PEAK_NITS."""
-STEEPNESS: Final = 54.0  # makes the slope continuous at the knee
-CURVE_STEPS: Final = 1024
 
 GAMMA, SRGB_LIKE = 0, 3  # function types of a parametric curve
 SRGB_CURVE: Final = (2.4, 1 / 1.055, 0.055 / 1.055, 1 / 12.92, 0.04045)
 MAX_TAGS: Final = 100  # per profile; usual ones have 10 to 20
 TAGS_AT: Final = 132  # The tag table follows the header and the number of tags.
 TAG_BYTES: Final = 12  # An entry of that table has name, offset and size, with 4 bytes each.
-_TAG_HEAD_BYTES: Final = 8  # A tag's content begins with its type and 4 reserved bytes.
-_Y_AT: Final = _TAG_HEAD_BYTES + 4  # An XYZ tag continues with X, Y and Z, with 4 bytes each.
-_ILLUMINANT_AT: Final = 68  # in the header
 FIXED_ONE: Final = 65536  # 1.0 in the 16.16 fixed-point numbers of a profile
+CONTENT_AT: Final = 8  # A tag's content follows its type and 4 reserved bytes.
+_ILLUMINANT_AT: Final = 68  # in the header
 D50: Final = (0.9642, 1.0, 0.8249)
 TO_CONES: Final = (
     (0.8951, 0.2664, -0.1614), (-0.7502, 1.7135, 0.0367), (0.0389, -0.0685, 1.0296)
@@ -55,76 +47,48 @@ FROM_CONES: Final = (
 def profile_from_cicp(primaries: int, transfer: int) -> bytes | None:
     """Return the profile for two H.273 code points, or None for sRGB and unknown ones.
 
-    An HDR profile tone-maps to SDR, with the reference white as white.
+    No curve of a profile can describe HDR, so the tag ``cicp`` names that transfer.
     """
     if primaries not in PRIMARIES or (primaries, transfer) == (SRGB, SRGB_TRANSFER):
         return None
     if transfer in HDR:
-        return _profile(_tags(PRIMARIES[primaries], _sdr_curve(transfer)))
+        rgb_matrix, full_range = 0, 1
+        cicp = struct.pack(">4s4x4B", b"cicp", primaries, transfer, rgb_matrix, full_range)
+        return _profile(_tags(PRIMARIES[primaries], _parametric_curve(None)) | {b"cicp": cicp})
     return profile_from_chromaticities(PRIMARIES[primaries], GAMMAS.get(transfer))
 
 
 def hdr_profile(profile: bytes) -> bytes | None:
-    """Return a profile that tone-maps to SDR in place of an HDR profile, else None.
-
-    HDR is recognised by the tag ``cicp`` (ICC.1:2022, 9.2.17). Such a profile maps the peak
-    luminance to white, so applying it unchanged would make pictures nearly black.
-    """
-    table_end = min(len(profile), TAGS_AT + TAG_BYTES * MAX_TAGS)
-    for at in range(TAGS_AT, table_end, TAG_BYTES):
-        if profile[at : at + 4] == b"cicp":
-            start = int.from_bytes(profile[at + 4 : at + 8], "big")
-            codes_at = start + _TAG_HEAD_BYTES
-            codes = profile[codes_at : codes_at + 2]  # primaries and transfer
-            is_hdr = len(codes) > 1 and codes[1] in HDR
-            return profile_from_cicp(*codes) if is_hdr else None
-    return None
+    """Return our profile in place of an HDR profile, which may lack a matrix; else None."""
+    codes = _code_points(read_tags(profile))
+    if codes is None:
+        return None
+    primaries, transfer = codes
+    return profile_from_cicp(primaries, transfer) if transfer in HDR else None
 
 
-def hdr_light(profile: bytes) -> tuple[Sequence[float], Vector] | None:
-    """Return the luminance of each 8-bit value (white is 1), and the weight of each channel.
-
-    Returns None unless *profile* is an HDR profile that this module has built.
-    """
-    for transfer in HDR:
-        if _sdr_curve(transfer) in profile:
-            # A channel's weight is the Y in its XYZ tag, whose offset is in the tag table.
-            tags = [profile.index(name + b"XYZ", TAGS_AT) for name in (b"r", b"g", b"b")]
-            offsets = [int.from_bytes(profile[tag + 4 : tag + 8], "big") for tag in tags]
-            y_values = [profile[start + _Y_AT : start + _Y_AT + 4] for start in offsets]
-            red, green, blue = (int.from_bytes(y, "big") / FIXED_ONE for y in y_values)
-            curve = [_nits(transfer, value / 255) / WHITE_NITS for value in range(256)]
-            return curve, (red, green, blue)
-    return None
+def hdr_transfer(profile: bytes) -> int | None:
+    """Return PQ or HLG if *profile* declares one of them."""
+    _, transfer = _code_points(read_tags(profile)) or (None, None)
+    return transfer if transfer in HDR else None
 
 
-@lru_cache
-def _sdr_curve(transfer: int) -> bytes:
-    """Return the tone-mapping curve from code values to linear light, where 1 is white."""
-    values = (step / (CURVE_STEPS - 1) for step in range(CURVE_STEPS))
-    luminances = (_nits(transfer, value) / WHITE_NITS for value in values)
-    codes = (round(65535 * _tone_map(luminance)) for luminance in luminances)
-    return struct.pack(f">4s4xI{CURVE_STEPS}H", b"curv", CURVE_STEPS, *codes)
+def read_tags(profile: bytes) -> Tags:
+    """Return the tags by name; a truncated profile has fewer or shorter ones."""
+    declared_count = int.from_bytes(profile[TAGS_AT - 4 : TAGS_AT], "big")
+    present_count = len(profile[TAGS_AT:]) // TAG_BYTES
+    count = min(MAX_TAGS, declared_count, present_count)
+    entries = struct.iter_unpack(">4sII", profile[TAGS_AT : TAGS_AT + TAG_BYTES * count])
+    return {name: profile[start : start + size] for name, start, size in entries}
 
 
-def _nits(transfer: int, value: float) -> float:
-    """Return the luminance of a grey *value* in cd/m² (ITU-R BT.2100, tables 4 and 5)."""
-    if transfer == PQ:
-        root = value ** (32 / 2523)
-        share = max(root - 107 / 128, 0.0) / (2413 / 128 - 2392 / 128 * root)
-        return 10_000 * float(share ** (8192 / 1305))
-    dark = value**2 / 3  # the HLG curve has two segments
-    bright = (exp((value - 0.55991073) / 0.17883277) + 0.28466892) / 12
-    scene_light = dark if value <= 1 / 2 else bright
-    return PEAK_NITS * float(scene_light**1.2)
-
-
-def _tone_map(luminance: float) -> float:
-    if luminance <= KNEE:
-        return luminance
-    above = log1p(STEEPNESS * (luminance - KNEE))
-    peak = log1p(STEEPNESS * (PEAK_NITS / WHITE_NITS - KNEE))
-    return min(1.0, KNEE + (1 - KNEE) * above / peak)
+def _code_points(tags: Tags) -> tuple[int, int] | None:
+    """Return the H.273 primaries and transfer of the tag ``cicp`` (9.2.17), if there is one."""
+    match tuple(tags.get(b"cicp", b"")[CONTENT_AT : CONTENT_AT + 2]):
+        case primaries, transfer:
+            return primaries, transfer
+        case _:
+            return None
 
 
 def profile_from_chromaticities(primaries: Sequence[float], gamma: float | None) -> bytes | None:
@@ -166,7 +130,7 @@ def _text(text: str) -> bytes:
     return head + struct.pack(">4sII", b"enUS", len(letters), letters_at) + letters
 
 
-def _tags(primaries: Sequence[float], curve: bytes) -> dict[bytes, bytes]:
+def _tags(primaries: Sequence[float], curve: bytes) -> Tags:
     chromaticities = zip(primaries[::2], primaries[1::2], strict=True)
     white, red, green, blue = ((x / y, 1.0, (1 - x - y) / y) for x, y in chromaticities)  # as XYZ
     total = _determinant(red, green, blue)  # Cramer's rule gives each primary's share of white.
@@ -202,7 +166,7 @@ def _fixed(*values: float) -> bytes:
     return struct.pack(f">{len(values)}i", *(round(value * FIXED_ONE) for value in values))
 
 
-def _profile(tags: dict[bytes, bytes]) -> bytes:
+def _profile(tags: Tags) -> bytes:
     at = TAGS_AT + TAG_BYTES * len(tags)
     table = struct.pack(">I", len(tags))
     offsets: dict[bytes, int] = {}  # equal tags share their bytes

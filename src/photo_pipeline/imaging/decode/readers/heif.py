@@ -3,7 +3,10 @@
 from contextlib import suppress
 from typing import IO, Any, Final
 
+import imagecodecs
+import numpy as np
 import pillow_heif.options
+from numpy.typing import NDArray
 from PIL import AvifImagePlugin, Image
 from PIL.AvifImagePlugin import AvifImageFile
 from PIL.ImageFile import ImageFile
@@ -12,8 +15,8 @@ from pillow_heif import HeifImageFile
 from photo_pipeline.imaging.containers.blocks import DAMAGE
 from photo_pipeline.imaging.containers.file_bytes import Data, FileBytes
 from photo_pipeline.imaging.containers.heif_picture import UNSPECIFIED_COLOUR, main_picture
-from photo_pipeline.imaging.containers.stream_colour import read_stream_colour
-from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import HDR, profile_from_cicp
+from photo_pipeline.imaging.containers.stream_colour import read_av1_depth, read_stream_colour
+from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import profile_from_cicp
 from photo_pipeline.imaging.decode.headers.heif import check_heic
 from photo_pipeline.imaging.decode.readers.profiles import add_profile
 from photo_pipeline.imaging.decode.readers.whole_frames import WholeFrames
@@ -30,6 +33,12 @@ MAX_AVIF_PIXELS: Final = 2**31 - 1  # Pillow passes its limit to libavif as a C 
 
 class Avif(AvifImageFile):
     """An AVIF that may have as many pixels as any other picture."""
+
+    bit_depth = 8
+
+    def decode_values(self, data: bytes) -> NDArray[Any]:
+        """Decode with the libavif of imagecodecs, because Pillow's gives only 8 bits."""
+        return np.asarray(imagecodecs.avif_decode(data, index=0, numthreads=1))
 
     def load(self) -> Any:
         """Double Pillow's pixel limit for this call, because it gives libavif only half of it."""
@@ -59,6 +68,10 @@ class CroppedAvif(WholeFrames):
         self.n_frames = self._whole.n_frames
         self.is_animated = self._whole.is_animated
 
+    @property
+    def bit_depth(self) -> int:
+        return self._whole.bit_depth
+
     def seek(self, frame: int) -> None:
         self._whole.seek(frame)
 
@@ -67,6 +80,22 @@ class CroppedAvif(WholeFrames):
 
     def decode_frame(self) -> Image.Image:
         return self._whole.crop(self._box)
+
+    def decode_values(self, data: bytes) -> NDArray[Any]:
+        left, top, right, bottom = self._box
+        return self._whole.decode_values(data)[top:bottom, left:right]
+
+
+class Heic(HeifImageFile):
+    """A HEIC that can also be decoded with all its bits."""
+
+    @property
+    def bit_depth(self) -> int:
+        return int(self.info["bit_depth"])
+
+    def decode_values(self, data: bytes) -> NDArray[Any]:
+        heif = pillow_heif.open_heif(data, convert_hdr_to_8bit=False, hdr_to_16bit=False)
+        return np.asarray(heif)
 
 
 def open_avif(source: IO[bytes]) -> ImageFile:
@@ -77,6 +106,7 @@ def open_avif(source: IO[bytes]) -> ImageFile:
     """
     whole = Avif(source)
     whole.info.pop("xmp", None)
+    whole.bit_depth = read_av1_depth(FileBytes(source))
     image: ImageFile = whole
     colour = UNSPECIFIED_COLOUR
     with suppress(*DAMAGE):
@@ -88,7 +118,7 @@ def open_avif(source: IO[bytes]) -> ImageFile:
     return image
 
 
-def open_heic(source: IO[bytes]) -> HeifImageFile:
+def open_heic(source: IO[bytes]) -> Heic:
     """Open a HEIC, and make a profile if only H.273 codes describe its colours.
 
     Raises the errors of ``check_heic`` before libheif sees the file.
@@ -96,7 +126,7 @@ def open_heic(source: IO[bytes]) -> HeifImageFile:
     data = source.read()
     check_heic(data)
     source.seek(0)
-    image = HeifImageFile(source)
+    image = Heic(source)  # type: ignore[no-untyped-call]  # pillow_heif is untyped
     colour = UNSPECIFIED_COLOUR
     if codes := image.info.get("nclx_profile"):  # present only if the file has no profile
         colour = codes["color_primaries"], codes["transfer_characteristics"]
@@ -105,10 +135,12 @@ def open_heic(source: IO[bytes]) -> HeifImageFile:
 
 
 def _add_colours(image: ImageFile, colour: tuple[int, int], data: Data) -> None:
-    """Add a profile for the container's *colour*, or for the stream's if that is unspecified."""
-    has_profile = "icc_profile" in image.info
-    if colour == UNSPECIFIED_COLOUR and not has_profile:
+    """Add a profile for the container's *colour*, or for the stream's if that is unspecified.
+
+    An embedded profile overrides both, as in Chromium.
+    """
+    if "icc_profile" in image.info:
+        return
+    if colour == UNSPECIFIED_COLOUR:
         colour = read_stream_colour(data)
-    _, transfer = colour
-    if not has_profile or transfer in HDR:  # HDR needs our profile, which tone-maps
-        add_profile(image, profile_from_cicp(*colour))
+    add_profile(image, profile_from_cicp(*colour))

@@ -2,8 +2,6 @@
 
 This module calls the C interface (``jxl/decode.h``), because the Python function of imagecodecs
 returns no colour profile: wide-gamut and HDR photos would get wrong colours.
-
-The first frame is decoded to 8 bits before its colours are converted.
 """
 
 import ctypes
@@ -12,6 +10,8 @@ from contextlib import contextmanager
 from importlib import import_module
 from typing import IO, Any, Final, cast
 
+import numpy as np
+from numpy.typing import NDArray
 from PIL import ExifTags, Image
 
 from photo_pipeline.errors import UnsupportedFormatError
@@ -29,12 +29,13 @@ COLOUR_ENCODING: Final = 0x100
 FULL_IMAGE: Final = 0x1000
 
 PIXEL_PROFILE: Final = 1  # JXL_COLOR_PROFILE_TARGET_DATA
-UINT8: Final = 2
+DATA_TYPES: Final = {8: 2, 16: 3}  # JxlDataType by bits
 COLOUR_SPACE_AT: Final = slice(16, 20)  # in the header of an ICC profile
 Fields = ctypes.c_uint32 * 64  # A buffer for any libjxl structure, indexed in 32-bit fields.
 
 # Indices into JxlBasicInfo:
 WIDTH, HEIGHT = 1, 2
+BITS: Final = 3
 KEEPS_PROFILE: Final = 9
 HAS_PREVIEW: Final = 10
 IS_ANIMATED: Final = 11
@@ -47,7 +48,7 @@ LINEAR, SRGB = 8, 13  # values of JxlTransferFunction
 
 
 class JpegXl(WholeFrames):
-    """The first frame of a JPEG XL, with 8 bits and without its orientation.
+    """The first frame of a JPEG XL, without its orientation.
 
     ``info["has_more"]`` is true if the file has further frames, a preview or a gain map.
     """
@@ -66,18 +67,25 @@ class JpegXl(WholeFrames):
         self._size = info[WIDTH], info[HEIGHT]
         colours = "L" if info[COLOUR_CHANNELS] == 1 else "RGB"
         self._mode = colours + ("A" if info[ALPHA_BITS] else "")
+        self.bit_depth = 16 if info[BITS] > 8 else 8  # noqa: PLR2004  # libjxl scales the values
         self.info["icc_profile"] = profile.raw
         self.getexif()[ExifTags.Base.Orientation] = info[ORIENTATION]
         self.info["has_more"] = info[IS_ANIMATED] or info[HAS_PREVIEW] or has_gain_map(self._data)
 
     def decode_frame(self) -> Image.Image:
-        pixels = ctypes.create_string_buffer(self.width * self.height * len(self.mode))
-        with _decoder(self._data) as (call, _):
+        return Image.frombytes(self.mode, self.size, self._decode(self._data, bits=8).data)
+
+    def decode_values(self, data: bytes) -> NDArray[Any]:
+        return self._decode(data, self.bit_depth)
+
+    def _decode(self, data: bytes, bits: int) -> NDArray[Any]:
+        pixels = np.zeros((self.height, self.width, len(self.mode)), f"uint{bits}")
+        with _decoder(data) as (call, _):
             call("ProcessInput", expected=NEEDS_BUFFER)
-            layout = Fields(len(self.mode), UINT8)  # JxlPixelFormat
-            call("SetImageOutBuffer", layout, pixels, ctypes.c_size_t(len(pixels)))
+            layout = Fields(len(self.mode), DATA_TYPES[bits])  # JxlPixelFormat
+            call("SetImageOutBuffer", layout, pixels.ctypes, ctypes.c_size_t(pixels.nbytes))
             call("ProcessInput", expected=FULL_IMAGE)
-        return Image.frombytes(self.mode, self.size, memoryview(pixels))
+        return pixels
 
 
 @contextmanager
