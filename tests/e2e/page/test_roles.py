@@ -227,6 +227,28 @@ async def test_trash_takes_the_name_of_an_owner(studio: Studio, page: Page, seen
     assert seen.complaints == []
 
 
+async def test_emptied_trash_ends_undo(studio: Studio, page: Page) -> None:
+    by_job = await studio.upload("by-job.jpg", 9)
+    job = await studio.api.start_job("delete", {"ids": [by_job]})
+    await studio.api.finished_job(job["id"])
+    by_hand = await studio.upload("by-hand.jpg", 10)
+    await studio.open(page, "operations")
+    row = page.get_by_role("listitem").filter(has_text="Delete: 1 photo")
+    await expect(row.get_by_role("button", name="Undo")).to_be_visible()
+
+    await page.goto(f"{studio.api.url}/#/photos/{by_hand}")
+    await page.get_by_role("button", name="Delete").click()
+    await expect(page.locator("#undo")).to_contain_text("Undo")
+    await page.get_by_role("link", name="Trash").click()
+    await page.get_by_role("button", name="Empty the trash").click()
+    await page.get_by_role("button", name="Delete for good").click()
+    await expect(page.locator("#toast")).to_contain_text("deleted for good", timeout=DEADLINE_MS)
+    assert await page.locator("#undo").inner_text() == ""
+    await page.get_by_role("link", name="Operations").click()
+    await expect(row).to_contain_text("Its photos are no longer in the trash.")
+    await expect(row.get_by_role("button")).to_have_count(0)
+
+
 async def test_lost_original_is_replayed_although_an_older_one_stays_lost(
     studio: Studio, page: Page
 ) -> None:

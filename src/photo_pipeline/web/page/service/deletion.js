@@ -133,6 +133,12 @@ export function undoDeletion() {
   emit("restore", deletion.ids);
 }
 
+/** Stop offering to take the latest deletion out of the trash, whose photos may be gone. */
+export function endUndoFromTrash() {
+  trashed = null;
+  emit("changed");
+}
+
 /** Cancel a job that has not started; if it is a deletion from this browser, show the photos again. */
 export const undoJob = async (id) =>
   (await undo(deletions.find(({ job, undone }) => job === id && !undone))) || stopJob(id);

@@ -6,7 +6,8 @@ const RETRY_DELAYS_MS = [200, 1000, 3000];
 const USER_CHANNEL = "photo-pipeline user";
 
 /** @type {Api.CallerDocument} */
-let session = { name: null, scopes: [] };
+const NOBODY = { name: null, scopes: [] };
+let session = NOBODY;
 export const userName = () => session.name;
 /** The owner whose token was used to sign in; undefined with an API key. */
 export const tokenOwner = () => session.owner;
@@ -23,6 +24,10 @@ export const trashMs = () => (session.trash_s ?? 0) * 1000;
 export const hasDescriptionSearch = () => session.search_by_description ?? false;
 /** Whether the token fixes a field of its photos. The API ignores edits of such a field. */
 export const isFixed = (name) => session.fixed?.includes(name) ?? false;
+
+/** A key for public pages gets other documents than the views need, so its session counts as none. */
+const isVisitor = ({ view, scopes }) => Boolean(view) && scopes.includes("read");
+const usable = (user) => (isVisitor(user) ? NOBODY : user);
 
 function take(response) {
   session = response;
@@ -44,7 +49,7 @@ async function fetchSession() {
 }
 
 export async function readSession() {
-  take(await fetchSession());
+  take(usable(await fetchSession()));
   if (!session.scopes.length) reportKeyNeeded();
 }
 
@@ -55,15 +60,21 @@ export async function isOutdated() {
   return Boolean(page?.ok) && !(await page.text()).includes(script);
 }
 
-/** Exchange an API key or a token for an HttpOnly cookie. */
+/** Exchange an API key or a token for an HttpOnly cookie. Return false for a visitor's key, which gets none. */
 export async function signIn(key) {
-  take(await fetchJson("/session", { method: "POST", body: { key }, quiet: true }));
+  const user = await fetchJson("/session", { method: "POST", body: { key }, quiet: true });
+  if (isVisitor(user)) {
+    await fetchJson("/session", { method: "DELETE" });
+    return false;
+  }
+  take(user);
   announce(session);
+  return true;
 }
 
 export async function signOut() {
   await fetchJson("/session", { method: "DELETE" });
-  announce({ name: null });
+  announce(NOBODY);
   restart();
 }
 
@@ -93,5 +104,5 @@ export function followUser() {
 /** Restart if the cookie has changed in another way, for example because an application has begun a session. */
 export async function checkUser() {
   const user = await fetchJson("/session", { quiet: true }).catch(() => session);
-  if (idOf(user) !== userId()) restart();
+  if (idOf(usable(user)) !== userId()) restart();
 }

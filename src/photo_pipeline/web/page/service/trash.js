@@ -35,6 +35,18 @@ export async function hasTrash() {
   return page.items.some((photo) => photo.restorable_until);
 }
 
+/**
+ * Whether no photo of a deletion that has ended can be in the trash any more. This asks by time, because the term
+ * `deleted_by_job` misses the photos that somebody else has deleted too.
+ * @param {Api.JobDocument} job
+ */
+export async function hasLeftTrash({ created_at: createdAt, finished_at: finishedAt, skipped, in_trash: inTrash }) {
+  const query = new URLSearchParams([["restorable", "true"], ["deleted_to", finishedAt], ["limit", "1"], PARTIAL]);
+  if (!skipped && !inTrash) query.set("deleted_from", createdAt); // else some were deleted before the job
+  const page = await fetchJson(`/photos?${query}`).catch(() => null);
+  return page?.items.length === 0 && !page.next_cursor;
+}
+
 /** Whether a deleted photo is in the user's trash. An owner's trash has only what that owner has deleted. */
 export async function isInTrash({ id, restorable_until: until }) {
   if (!until || Date.parse(until) <= now()) return false;

@@ -14,6 +14,13 @@ import { reconnect } from "../service/stream.js";
 import { resumeUploads } from "../uploads/missing.js";
 import { resume } from "../uploads/queue.js";
 
+const TOKEN_PREFIX = "phototoken_";
+
+function problemText(error, key) {
+  if (error.status !== 401) return t("frame.signInFailed", { reason: error.message });
+  return t(key.startsWith(TOKEN_PREFIX) ? "frame.unknownToken" : "frame.unknownKey");
+}
+
 /** @param {Route} route */
 export function SignInView({ query }) {
   const field = useRef(null);
@@ -22,14 +29,21 @@ export function SignInView({ query }) {
   useTitle(t("frame.signIn"));
   useMount(() => field.current.focus());
 
+  function refuse(text) {
+    setProblem(text);
+    field.current?.select();
+  }
+
   async function onSubmit(event) {
     event.preventDefault();
     setBusy(true);
     const to = query.get("to");
     const next = to?.startsWith("#/") && !to.startsWith("#/sign-in") ? to : "#/photos";
     const before = { user: userId(), hasData: may("read") || may("upload") || may("review") };
+    const key = field.current.value.trim();
     try {
-      await signIn(field.current.value.trim());
+      const isSignedIn = await signIn(key);
+      if (!isSignedIn) return refuse(t("frame.visitorKey"));
       if (before.hasData && before.user !== userId()) {
         // The loaded photos and the pending uploads are somebody else's.
         history.replaceState(null, "", next);
@@ -44,10 +58,10 @@ export function SignInView({ query }) {
       showTrashLink();
       go(next);
     } catch (error) {
-      setProblem(error.status === 401 ? t("frame.unknownKey") : t("frame.signInFailed", { reason: error.message }));
-      field.current?.select();
+      refuse(problemText(error, key));
+    } finally {
+      setBusy(false);
     }
-    setBusy(false);
   }
 
   const help = problem ? [icon("alert"), problem] : t("frame.keyHelp");

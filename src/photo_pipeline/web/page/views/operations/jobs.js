@@ -1,5 +1,6 @@
 // The list of jobs, each with its progress and a link to its photos.
 
+import { useLoaded } from "../../parts/hooks.js";
 import { keptText, waitingText } from "../../parts/job-notes.js";
 import { h } from "../../parts/preact.js";
 import { undoDeletionJob } from "../../parts/restore.js";
@@ -13,6 +14,7 @@ import { undoJob } from "../../service/deletion.js";
 import { isOver } from "../../service/jobs.js";
 import { readItems } from "../../service/pages.js";
 import { may, trashMs } from "../../service/session.js";
+import { hasLeftTrash } from "../../service/trash.js";
 import { readFilters } from "../gallery/terms.js";
 
 export const JOBS_PAGE = 10;
@@ -44,6 +46,7 @@ export function jobsSection({ items: jobs, hasMore }, read, showMore) {
     }
     read();
   };
+  const emptyings = jobs.filter((job) => job.action === "empty_trash" && isOver(job)).length;
   return h(
     "section",
     { class: "jobs", "aria-labelledby": "jobs", hidden: !jobs.length },
@@ -51,7 +54,7 @@ export function jobsSection({ items: jobs, hasMore }, read, showMore) {
     h(
       "ul",
       {},
-      jobs.map((job) => row(job, undoingJob(job, jobs), change)),
+      jobs.map((job) => row(job, undoingJob(job, jobs), emptyings, change)),
     ),
     hasMore && button(t("operations.earlierJobs"), { onClick: showMore }),
   );
@@ -82,7 +85,7 @@ function undoingJob(job, jobs) {
 }
 
 /** @param {Api.JobDocument} job */
-function row(job, undoing, change) {
+function row(job, undoing, emptyings, change) {
   const title = describe(job);
   const over = job.total - job.left;
   const act = (text, state) =>
@@ -112,12 +115,18 @@ function row(job, undoing, change) {
           (job.state === "running" ? act(t("operations.pause"), "paused") : act(t("operations.resume"), "running")),
         !waits(job) && open && act(t("operations.stop"), "stopped"),
       ),
-    undo &&
-      h(
-        "p",
-        { class: "row" },
-        button(t("common.undo"), { "aria-label": undoLabel, onClick: () => undo(job.id) }, "undo"),
-      ),
+    undo && h(UndoRow, { job, label: undoLabel, undo, emptyings }),
+  );
+}
+
+/** The button that undoes a job. A deletion is checked again whenever more *emptyings* of the trash have ended. */
+function UndoRow({ job, label, undo, emptyings }) {
+  const isTooLate = useLoaded(() => job.action === "delete" && hasLeftTrash(job), [emptyings]);
+  if (isTooLate) return h("p", {}, t("operations.leftTrash"));
+  return h(
+    "p",
+    { class: "row" },
+    button(t("common.undo"), { "aria-label": label, onClick: () => undo(job.id) }, "undo"),
   );
 }
 

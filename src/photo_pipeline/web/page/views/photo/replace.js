@@ -63,7 +63,7 @@ async function replace(photo, file, form) {
     refreshQuietly(photo);
   } catch (error) {
     // The API's detail for the same file names a route, which only a program can use.
-    const isSameFile = error.code === "invalid_request" && photo.edit?.cover;
+    const isSameFile = error.code === "invalid_request" && photo.cover;
     const reason = isSameFile ? t("photo.replace.sameFile") : uploadReason(error.code, error.detail);
     toast(t("photo.replace.refused", { name: photo.filename, reason }));
   } finally {

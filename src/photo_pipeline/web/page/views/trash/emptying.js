@@ -6,6 +6,7 @@ import { followWithProgress } from "../../parts/progress-toast.js";
 import { sendEach } from "../../parts/send-each.js";
 import { t } from "../../parts/text.js";
 import { toast } from "../../parts/ui.js";
+import { endUndoFromTrash } from "../../service/deletion.js";
 import { beginJob } from "../../service/jobs.js";
 import { may, mayEdit, tokenOwner } from "../../service/session.js";
 import { eraseFromTrash, readTrash } from "../../service/trash.js";
@@ -26,6 +27,7 @@ export function confirmEmptying(chosen, n, done) {
 }
 
 async function empty(chosen) {
+  endUndoFromTrash();
   try {
     const sentences = await (tokenOwner() ? eraseEach(chosen) : emptyByJob(chosen));
     toast(sentences.filter(Boolean).join(" "));

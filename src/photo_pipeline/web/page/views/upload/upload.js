@@ -10,7 +10,7 @@ import { button, emptyView, go, linkButton } from "../../parts/ui.js";
 import { maySetPrivate, openVisibilityDialog } from "../../parts/visibility.js";
 import { fetchJson } from "../../service/api.js";
 import { galleryUrl, listOf } from "../../service/lists.js";
-import { listen } from "../../service/photos.js";
+import { isRejected, listen } from "../../service/photos.js";
 import { isFixed, mayEdit } from "../../service/session.js";
 import { openLinks } from "../../sharing/links.js";
 import { batchOf, onBatch } from "../../uploads/batches.js";
@@ -111,9 +111,11 @@ function focusOn(node) {
 function progressNodes(batch, { total, over, ready, held, sending, untracked, work, failed, left }, by) {
   const unkept = sending.filter((photo) => photo.unkept).length;
   const cut = sending.some((photo) => photo.cut);
+  const rejected = held.filter(isRejected).length;
   const states = [
     ready.length > 0 && t("uploads.ready", { n: ready.length }),
-    held.length > 0 && t("uploads.held", { n: held.length }),
+    held.length > rejected && t("uploads.held", { n: held.length - rejected }),
+    rejected > 0 && t("review.facts.rejected", { n: rejected }),
     untracked > 0 && t("uploads.photosUploaded", { n: untracked }),
     work > 0 && t("uploads.inWork", { n: work }),
     sending.length > 0 && t(cut ? "uploads.cutOff" : "uploads.sending", { n: sending.length }),
