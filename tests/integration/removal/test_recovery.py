@@ -6,6 +6,8 @@ from random import Random
 
 import pytest
 
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.shares import Share
 from photo_pipeline.errors import WrongStorageError
 from photo_pipeline.roles.storages import storage_identity
 from photo_pipeline.settings import Settings, read_settings
@@ -13,6 +15,7 @@ from photo_pipeline.storage import inventory
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.identity import comparison, id_files
 from photo_pipeline.storage.identity.purpose import PHOTOS
+from photo_pipeline.storage.mongo.access.credentials import MongoShares
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.tools.recovery.run import recover
@@ -75,6 +78,21 @@ async def test_right_database_needs_no_confirmation(
     await database["photos"].delete_many({})  # as after a restore of an older backup
     assert await recover(settings, preset="default") == 0
     assert "status documents created: 1" in capsys.readouterr().out
+
+
+async def test_recovery_closes_all_shares_and_says_so(
+    settings: Settings, database: Database, capsys: pytest.CaptureFixture[str]
+) -> None:
+    shares = MongoShares(database)
+    now = utc_now()
+    fields = {"owner": "ada", "folder": "Smith", "view": "guest", "issuer": None, "created_at": now}
+    await shares.add(Share(id="1" * 32, expires_at=now + timedelta(days=1), **fields))
+    await shares.add(Share(id="2" * 32, expires_at=now, **fields))
+    assert await recover(settings, preset=None, dry_run=True) == 0
+    assert "shares to close: 1" in capsys.readouterr().out
+    assert await recover(settings, preset=None) == 0
+    assert "shares closed; create again those that you still need: 1" in capsys.readouterr().out
+    assert await database["shares"].count_documents({}) == 0
 
 
 async def test_a_storage_of_an_earlier_release_learns_the_name_of_its_database(

@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from itertools import count
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from PIL import Image
@@ -18,6 +19,7 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.pictures.content_credentials import Credentials
 from photo_pipeline.settings import read_settings
 from photo_pipeline.urls.public_url import PublicUrl
 from photo_pipeline.urls.signed_urls import SignedShare, Signer
@@ -261,6 +263,34 @@ async def test_signature_of_a_share_satisfies_nothing_but_private_and_signed(
     assert await status(guest, blurred, "64") == 403
     assert await status(guest, elsewhere, "64") == 403
     assert await status(visitor, proof, "64-watermarked") == 403
+
+
+async def test_manifest_and_picture_get_no_link_that_outlives_the_share(studio: Studio) -> None:
+    photo_id = await studio.upload()
+    world = studio.site.world
+    await world.blobs.write("manifest", b"c2pa")
+    sidecar = Credentials(
+        kind="sidecar",
+        key="manifest",
+        bytes=4,
+        sha256="2" * 64,
+        parent="none",
+        signer="s",
+        unsigned_sha256="",
+    )
+    with world.photos.editing(photo_id) as document:
+        document["stages"]["resize"]["renditions"][0]["credentials"] = sidecar.model_dump()
+    storage_links = AsyncMock()
+    object.__setattr__(studio.site.services, "picture_links", storage_links)
+    guest = await studio.share()
+
+    async with studio.anybody.request("GET", await guest.url(photo_id)) as response:
+        assert response.status == 200
+        manifest_url = URL(response.links["c2pa-manifest"]["url"]).path_qs
+    assert await studio.anybody.status(manifest_url) == 200
+    storage_links.link.assert_not_called()
+    await _close(studio, guest)
+    assert await studio.anybody.status(manifest_url) == 403
 
 
 async def test_ordinary_signed_url_ignores_a_parameter_share(studio: Studio) -> None:

@@ -177,6 +177,26 @@ async def test_photo_that_is_hidden_during_a_public_search_is_left_out(
     assert await library.ids("/photos?about=a+dog&public=true") == []
 
 
+async def test_share_matches_only_the_photos_that_it_still_shows(
+    library: Library, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    photos = library.world.photos
+    shoot = {"owner": "ada", "folder": "Smith"}
+    photo = await photos.get(await library.add(0.3, **_with_renditions(private=True, **shoot)))
+    await library.add(0.4, **_with_renditions(owner="ada"))
+    async with library.client.post("/shares", json=shoot | {"view": "guest"}) as response:
+        path = f"/photos?about=a+dog&token={(await response.json())['token']}"
+    get_all = photos.get_all
+
+    async def move_first(ids: list[str]) -> Any:
+        await photos.become(photo.model_copy(update={"folder": "Smith/rejects"}))
+        return await get_all(ids)
+
+    assert await library.ids(path) == [photo.id]
+    monkeypatch.setattr(photos, "get_all", move_first)
+    assert await library.ids(path) == []
+
+
 async def test_demeaning_name_of_a_tag_finds_no_people(library: Library) -> None:
     await library.add_tagged(0.05, "pig", "person")
     animal = await library.add_tagged(0.05, "pig")

@@ -1,0 +1,112 @@
+"""Shares, and the checks of their lists and of every picture URL that they have handed out.
+
+The promise: a guest never gets more than the share shows now, and nothing once it has ended.
+"""
+
+from urllib.parse import urlsplit
+
+from hypothesis import strategies as st
+from hypothesis.stateful import precondition, rule
+
+from lifecycle.checks import COMPLAINT, REASON, STATEMENT
+from lifecycle.drawing import at_most_every, owners, photos
+from lifecycle.model import BACK_END, VISITOR, Photo
+from lifecycle.share_model import GUEST, SHOOT, Share
+
+MAX_SHARES = 3  # each is checked after every step
+
+views = st.sampled_from((GUEST, GUEST, VISITOR))
+
+
+class ShareActions:
+    """A part of ``PhotoLife``."""
+
+    @rule(owner=owners, view=views)
+    @at_most_every(8)
+    def share(self, owner: int, view: str = GUEST) -> None:
+        """Move the finished photos of an owner into one folder, and share it."""
+        name = self.owners[owner]
+        for photo in self.library.owned_by(name):
+            if not photo.running:
+                self.move_to_shoot(photo)
+        body = {"owner": name, "folder": SHOOT, "view": view}
+        response = self.service.request(BACK_END, "POST", "/shares", json=body)
+        assert response.status == (403 if name in self.library.banned else 201), response
+        if response.status == 201:
+            created = response.json()
+            self.service.keys[created["id"]] = created["token"]
+            self.shares.append(Share(id=created["id"], owner=name, view=view))
+            del self.shares[:-MAX_SHARES]
+        self.check_shares()
+
+    @precondition(lambda self: self.shares and self.library.living)
+    @rule(number=photos)
+    @at_most_every(5)
+    def add_to_shoot(self, number: int) -> None:
+        self.move_to_shoot(self.pick(number))
+
+    def move_to_shoot(self, photo: Photo) -> None:
+        if photo.folder != SHOOT and self.send(
+            BACK_END, "PATCH", "/photos/{}", photo, folder=SHOOT
+        ):
+            photo.change_texts(self.library.presets[photo.preset], folder=SHOOT)
+            self.check.photo(photo)
+
+    @precondition(lambda self: self.shares)
+    @rule(number=photos)
+    @at_most_every(20)
+    def close_share(self, number: int) -> None:
+        share = self.shares[number % len(self.shares)]
+        response = self.service.request(BACK_END, "DELETE", f"/shares/{share.id}")
+        assert response.status == (404 if share.ended else 204), response
+        share.ended = True
+        self.check_shares()
+
+    def end_shares(self, *owners: str) -> None:
+        for share in self.shares:
+            share.ended |= share.owner in owners
+
+    def check_shares(self) -> None:
+        for share in self.shares:
+            self._check_list(share)
+            self._check_signed_urls(share)
+
+    def _check_list(self, share: Share) -> None:
+        response = self.service.request(share.id, "GET", "/photos?limit=100")
+        assert response.status == (401 if share.ended else 200), f"{share}: {response}"
+        if share.ended:
+            return
+        for secret in (REASON, STATEMENT, COMPLAINT, self.service.keys[share.id]):
+            assert secret.encode() not in response.body, f"{share} reads {secret}"
+        items = {item["id"]: item for item in response.json()["items"]}
+        for photo in self.library.photos:
+            item = items.pop(photo.id, None)
+            if photo.running:  # the model has only the outcome of its run
+                assert share.reaches(photo) or not item, f"{share} lists {photo}"
+                continue
+            assert bool(item) == share.lists(photo), f"{share} lists {item} for {photo}"
+            if not item:
+                continue
+            assert ("filename" in item) == share.names(photo), f"{share} lists {item} for {photo}"
+            for rendition in item["renditions"]:
+                assert share.shows(photo, rendition["name"]), f"{share} lists {item} for {photo}"
+                assert ("sig=" in rendition["url"]) == photo.needs_key, f"{item} for {photo}"
+                if photo.needs_key:
+                    share.signed_urls[rendition["url"]] = photo
+        assert not items, f"{share} lists unknown photos"
+
+    def _check_signed_urls(self, share: Share) -> None:
+        responses = self.service.get_all((VISITOR, url) for url in share.signed_urls)
+        for (url, photo), response in zip(share.signed_urls.items(), responses, strict=True):
+            is_served = response.status == 200
+            if photo.running:
+                may_be_served = share.reaches(photo) or not photo.private
+                assert may_be_served or not is_served, f"{url} serves {photo}"
+                continue
+            picture = urlsplit(url).path.rpartition("/")[2]
+            is_public = photo.shows(VISITOR, picture)
+            is_shown = is_public or share.shows(photo, picture)
+            assert is_served == is_shown, f"{url} of {share} gives {response.status} for {photo}"
+            if is_served and not is_public:
+                assert response.headers["Cache-Control"] == "private, no-cache", url
+                self.check.requests(photo, [(VISITOR, url)])  # compares the pixels

@@ -1,0 +1,49 @@
+"""What the manual promises of a share. Like model.py, this imports nothing from the product."""
+
+from dataclasses import dataclass, field
+
+from lifecycle.history import KEY, OWNER, now
+from lifecycle.model import CLEAN, ORIGINAL, SECOND_SIZE, VISITOR, Photo
+
+SHOOT = "shoot"  # the folder of all shares
+GUEST = "guest"
+
+
+@dataclass(kw_only=True)
+class Share:
+    """A share of the folder SHOOT. Its id is also the name of the caller with its token."""
+
+    id: str
+    owner: str
+    view: str
+    created_at: int = field(default_factory=now)
+    ended: bool = False
+    signed_urls: dict[str, Photo] = field(default_factory=dict)  # all that its lists have had
+
+    def reaches(self, photo: Photo) -> bool:
+        """Return whether only the verdict and the preset could keep *photo* out of the share."""
+        if self.ended or photo.deleted or (photo.owner, photo.folder) != (self.owner, SHOOT):
+            return False
+        if self.view != GUEST:
+            return not photo.private
+        since = max(self.created_at, photo.uploaded_at)
+        return all(
+            each.party in (KEY, OWNER) and each.at < since for each in photo.hidings.standing
+        )
+
+    def shows(self, photo: Photo, picture: str) -> bool:
+        if not self.reaches(photo):
+            return False
+        is_reserved = picture == ORIGINAL or (
+            picture in (CLEAN, SECOND_SIZE) and photo.rules.watermarked
+        )
+        return not is_reserved and bool(
+            photo.shows(VISITOR, picture, signed_url=self.view == GUEST)
+        )
+
+    def lists(self, photo: Photo) -> bool:
+        return any(self.shows(photo, picture) for picture in photo.renditions)
+
+    def names(self, photo: Photo) -> bool:
+        """Return whether the share's list has the file name of *photo*."""
+        return self.view == GUEST and not (photo.covered or photo.rules.blurred)
