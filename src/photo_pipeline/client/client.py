@@ -414,6 +414,7 @@ class Client:
         """Give a verdict. *revision* is that of the photo when the moderator saw it.
 
         Each verdict but ``undecided`` closes the photo's reports. ``dismiss`` does nothing else.
+        ``undecided`` undoes the latest decision; a second undo needs *revision*.
         """
         decided = await self._review(photo_id, {"verdict": verdict, **fields}, revision)
         ignored = [(each["field"], each["reason"]) for each in decided.ignored]

@@ -1,5 +1,7 @@
 """Reports and appeals: each opens a review of a photo, and the next decision closes it.
 
+An undo of that decision opens the review again, so this module also follows the decisions.
+
 The first MAX_LISTED open reports are entries of the timeline. Further reports are only counted,
 because a timeline cannot be trimmed, and anybody on a public site can send reports without end.
 """
@@ -8,6 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 from hashlib import sha256
+from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
 from photo_pipeline.domain.moderation import WAITING
@@ -62,12 +65,21 @@ class Reports:
         return {"report_count": self.count, "report_kinds": sorted(kinds)}
 
 
-class _History(NamedTuple):
-    """What has become of the reports in a timeline."""
+class StandingDecision(NamedTuple):
+    """An approval or a rejection that no moderator has undone, and the reports that it closed."""
 
-    still_open: tuple[TimelineEntry, ...] = ()
-    last_closed: Reports = Reports()  # by the latest decision or dismissal
-    decided: Reports = Reports()  # by the decision that is in force
+    entry: TimelineEntry
+    revision: int
+    closed: Reports
+
+
+class _History(NamedTuple):
+    """What has become of the reports and the decisions in a timeline."""
+
+    still_open: tuple[TimelineEntry, ...]
+    last_closed: Reports  # by the latest decision or dismissal
+    decisions: Sequence[StandingDecision]
+    last_undone: StandingDecision | None
 
 
 def open_reports(photo: Photo) -> Reports:
@@ -81,32 +93,58 @@ def closed_reports(timeline: Sequence[TimelineEntry]) -> Reports:
     return _history(timeline).last_closed
 
 
+def standing_decisions(photo: Photo) -> Sequence[StandingDecision]:
+    """Return the decisions on *photo* that undos can go back through, oldest first."""
+    return _history(photo.timeline).decisions
+
+
+def last_undone_decision(photo: Photo) -> StandingDecision | None:
+    """Return the undone decision, if the latest verdict is an undo that restored an earlier one."""
+    return _history(photo.timeline).last_undone
+
+
 def reports_after_withdrawal(photo: Photo) -> Reports:
-    """Return the open reports of *photo*, and those that its moderators' decision has closed."""
-    return _history(photo.timeline).decided + open_reports(photo)
+    """Return the reports that are open after an entry ``photo.undecided``."""
+    return _closed_by_verdict(standing_decisions(photo)) + open_reports(photo)
+
+
+def _closed_by_verdict(decisions: Sequence[StandingDecision]) -> Reports:
+    """Return the reports that the latest decision has closed, and the rejections that it repeats.
+
+    Withdrawing repeated rejections at once must not end a hold that the first has closed.
+    """
+    closed = decisions[-1].closed if decisions else Reports()
+    for later, earlier in pairwise(reversed(decisions)):
+        if not later.entry.type is earlier.entry.type is EventType.PHOTO_REJECTED:
+            break
+        closed = earlier.closed + closed
+    return closed
 
 
 def _history(timeline: Sequence[TimelineEntry]) -> _History:
     still_open: tuple[TimelineEntry, ...] = ()
     last_closed = Reports()
-    decided = Reports()
-    last_decision = None
-    for entry in timeline:
+    decisions: list[StandingDecision] = []
+    last_undone = None
+    for revision, entry in enumerate(timeline, start=1):
+        if entry.type in VERDICT_EVENTS:
+            last_undone = None
         if entry.report is not None:
             still_open += (entry,)
+        elif entry.is_undo:
+            last_undone = decisions.pop()
+            still_open = last_undone.closed.entries + still_open
         # A withdrawal by release 0.5.0 has closed the open reports, if there were any.
         elif entry.type is EventType.PHOTO_UNDECIDED and not entry.closed_reports:
-            still_open = decided.entries + still_open
-            decided = Reports()
+            still_open = _closed_by_verdict(decisions).entries + still_open
         elif entry.type in CLOSING_EVENTS:
             last_closed = Reports(still_open, entry.closed_reports or 0)
             still_open = ()
             if entry.type in VERDICT_EVENTS:
-                # A repeated rejection must not end the hold of a report that the first has closed.
-                is_repeated = entry.type is last_decision is EventType.PHOTO_REJECTED
-                decided = decided + last_closed if is_repeated else last_closed
-                last_decision = entry.type
-    return _History(still_open, last_closed, decided)
+                decisions.append(StandingDecision(entry, revision, last_closed))
+        if entry.type is EventType.PHOTO_UNDECIDED:
+            decisions = []
+    return _History(still_open, last_closed, decisions, last_undone)
 
 
 def listed_count(photo: Photo) -> int:

@@ -11,9 +11,14 @@ from typing import Any
 from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.actor import NOBODY, Actor
 from photo_pipeline.domain.changes import Change, PurgeCause, dump_moderation
-from photo_pipeline.domain.moderation import Moderation, Verdict
-from photo_pipeline.domain.photo import Photo, Report, TimelineEntry
-from photo_pipeline.domain.reports import Reports, reports_after_withdrawal
+from photo_pipeline.domain.moderation import BY_A_PERSON, Moderation, Verdict
+from photo_pipeline.domain.photo import Photo, Replaced, Report, TimelineEntry
+from photo_pipeline.domain.reports import (
+    Reports,
+    open_reports,
+    reports_after_withdrawal,
+    standing_decisions,
+)
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import EventType
 
@@ -49,16 +54,22 @@ def reports_dismissed(photo: Photo, *, by: str, reason: str | None, at: datetime
     return _review_change(photo, sets, entry, is_takedown=moderation != photo.moderation)
 
 
-def photo_judged(photo: Photo, moderation: Moderation, *, at: datetime) -> Change:
-    """Record a moderator's approval or rejection, and close the open reports."""
+def photo_judged(
+    photo: Photo, moderation: Moderation, *, replaced: Replaced | None = None, at: datetime
+) -> Change:
+    """Record a moderator's approval or rejection, and close the open reports.
+
+    *replaced* is what an undo brings back. It defaults to the current verdict.
+    """
     is_approval = moderation.verdict is Verdict.APPROVED
     entry = TimelineEntry(
         at=at,
-        type=EventType.PHOTO_APPROVED if is_approval else EventType.PHOTO_REJECTED,
+        type=_event_type(moderation),
         by=moderation.by,
         reason=moderation.reason,
         statement=moderation.statement,
         closed_reports=photo.report_count or None,
+        replaced=replaced or Replaced(moderation=verdicts.replaced_by_decision(photo, at)),
     )
     judged_version = moderation.model_copy(update={"version": photo.version})
     sets = _verdict_fields(judged_version, still_open=Reports())
@@ -68,19 +79,52 @@ def photo_judged(photo: Photo, moderation: Moderation, *, at: datetime) -> Chang
     return _review_change(photo, sets, entry, is_takedown=not is_approval)
 
 
-def decision_withdrawn(
+def decision_undone(
     photo: Photo, *, by: str, reason: str | None, blocklist_label: str | None = None, at: datetime
 ) -> Change:
-    """Withdraw the moderators' decision, so that the verdict of detection applies again.
+    """Undo the latest decision. The reports that it has closed are open again, with their hold.
 
-    The reports that the decision has closed are open again, with their hold. *blocklist_label* is
-    the label of a matching blocklist entry.
+    If an earlier decision applies again, the entry has its type. So subscribers, caches and
+    recovery records treat it like that decision. *blocklist_label* is that of a matching entry.
     """
+    restored = verdicts.on_undo(photo, blocklist_label, at)
+    if restored.verdict not in BY_A_PERSON:
+        return _undecided(photo, restored, by=by, reason=reason, at=at)
+    reports = standing_decisions(photo)[-1].closed + open_reports(photo)
+    if verdicts.on_reopening(restored, reports, at) != restored:  # a hold suspends the approval
+        change = _undecided(photo, restored, by=by, reason=reason, at=at)
+        return replace(change, sets={**change.sets, "before_hold": dump_moderation(restored)})
+    entry = TimelineEntry(
+        at=at,
+        type=_event_type(restored),
+        by=by,
+        reason=reason,
+        statement=restored.statement,
+        is_undo=True,
+    )
+    sets = _verdict_fields(restored, still_open=reports)
+    return _review_change(photo, sets, entry, is_takedown=not restored.released)
+
+
+def decisions_withdrawn(
+    photo: Photo, *, by: str, reason: str | None, blocklist_label: str | None, at: datetime
+) -> Change:
+    """Withdraw all decisions at once, so that the verdict of detection applies again."""
+    moderation = verdicts.on_withdrawal(photo, blocklist_label, at)
+    return _undecided(photo, moderation, by=by, reason=reason, at=at)
+
+
+def _undecided(
+    photo: Photo, moderation: Moderation, *, by: str, reason: str | None, at: datetime
+) -> Change:
     reports = reports_after_withdrawal(photo)
-    moderation = verdicts.on_withdrawal(photo, reports, blocklist_label, at)
     entry = TimelineEntry(at=at, type=EventType.PHOTO_UNDECIDED, by=by, reason=reason)
-    sets = _verdict_fields(moderation, still_open=reports)
+    sets = _verdict_fields(verdicts.on_reopening(moderation, reports, at), still_open=reports)
     return _review_change(photo, sets, entry, is_takedown=True)
+
+
+def _event_type(decision: Moderation) -> EventType:
+    return EventType.PHOTO_APPROVED if decision.released else EventType.PHOTO_REJECTED
 
 
 def _verdict_fields(moderation: Moderation | None, *, still_open: Reports) -> dict[str, Any]:

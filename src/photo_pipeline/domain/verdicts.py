@@ -13,6 +13,7 @@ from datetime import datetime
 from typing import Any, Final
 
 from photo_pipeline.domain.moderation import (
+    BY_A_PERSON,
     FLAGGED,
     WAITING,
     Flag,
@@ -36,12 +37,13 @@ from photo_pipeline.domain.moderation import (
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Report
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import review_stage_parameters, review_stages
-from photo_pipeline.domain.reports import Reports, open_reports
+from photo_pipeline.domain.reports import Reports, open_reports, standing_decisions
 from photo_pipeline.domain.stage import STAGE_FLAGS
 from photo_pipeline.domain.status import EventType, StageStatus
 from photo_pipeline.domain.texts.published import text_flags
 
 _EDITED: Final = "edited after its approval"
+_HELD_BEFORE: Final = "it may have been held before the decision that was undone"
 _UNCOVERED: Final = "its cover was removed"
 _NEW_WATERMARK: Final = "its watermark has changed since its approval"
 
@@ -264,14 +266,92 @@ def on_decision(
     return decided(before, approve=approve, by=by, reason=reason, statement=statement, at=at)
 
 
-def on_withdrawal(
-    photo: Photo, reopened_reports: Reports, blocklist_label: str | None, at: datetime
-) -> Moderation:
-    """Return the verdict after a moderator has withdrawn the decision on *photo*."""
+def replaced_by_decision(photo: Photo, at: datetime) -> Moderation:
+    """Return what an undo needs of the verdict that a decision on *photo* replaces.
+
+    The hold of a report is left out, because the undo reopens that report.
+    """
+    replaced = on_dismissal(photo, at) or Moderation(gate=Gate.OFF, verdict=Verdict.PASSED)
+    return replaced.model_copy(update={"score": None, "band": None, "flags": ()})
+
+
+def replaced_by_recovery(photo: Photo, at: datetime) -> Moderation:
+    """Return the same for a decision that ``recover`` repeats. Its record omits what it replaced.
+
+    The photo may have been held or rejected since the backup, so an undo must not release it.
+    """
+    replaced = replaced_by_decision(photo, at)
+    if replaced.verdict is Verdict.REJECTED or needs_moderator(replaced):
+        return replaced
+    return for_review(replaced, _HELD_BEFORE, at)
+
+
+def on_undo(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderation:
+    """Return the verdict of *photo* without its latest decision, and without the hold of reports.
+
+    An earlier decision or hold applies again. Otherwise the photo gets the verdict of detection,
+    which may have run since.
+    """
+    current = photo.moderation or Moderation(gate=Gate.OFF)
+    replaced = _replaced_verdict(photo, at)
+    if replaced and replaced.verdict is Verdict.APPROVED and _has_changed_since(photo, replaced):
+        replaced = for_review(replaced, _EDITED, at)
+    if replaced is None:
+        return on_withdrawal(photo, blocklist_label, at)
+    findings = {name: getattr(current, name) for name in ("gate", "score", "band", "flags")}
+    restored = replaced.model_copy(update=findings)
+    if restored.verdict in BY_A_PERSON:
+        return restored
+    detected = on_withdrawal(photo, blocklist_label, at)
+    if needs_moderator(replaced) and not needs_moderator(detected):
+        return restored.model_copy(update={"at": at})
+    return detected
+
+
+def _replaced_verdict(photo: Photo, at: datetime) -> Moderation | None:
+    """Return the verdict that the latest decision has replaced; None for that of detection.
+
+    A decision of an earlier release has not stored it. In doubt, that verdict was a hold.
+    """
+    decisions = standing_decisions(photo)
+    if decisions and (replaced := decisions[-1].entry.replaced):
+        return replaced.moderation
+    current = photo.moderation or Moderation(gate=Gate.OFF)
+    held = for_review(current, _HELD_BEFORE, at)
+    if not decisions[:-1]:
+        has_closed_reports = any(decision.closed.count for decision in decisions)
+        has_released_it = current.verdict is Verdict.APPROVED and not has_closed_reports
+        return held if has_released_it else None
+    entry, revision, _ = decisions[-2]
+    is_approval = entry.type is EventType.PHOTO_APPROVED
+    changes = (EventType.PHOTO_QUEUED, EventType.PHOTO_EDITED)
+    if is_approval and any(later.type in changes for later in photo.timeline[revision:]):
+        return held
+    return Moderation(
+        gate=current.gate,
+        verdict=Verdict.APPROVED if is_approval else Verdict.REJECTED,
+        by=entry.by,
+        reason=entry.reason,
+        statement=entry.statement,
+        at=entry.at,
+    )
+
+
+def _has_changed_since(photo: Photo, approval: Moderation) -> bool:
+    """Return whether *photo* has a picture or a text that *approval* does not cover."""
+    replacing_revision = standing_decisions(photo)[-1].revision
+    return _has_new_picture(photo, approval) or (photo.swapped_after or 0) >= replacing_revision
+
+
+def on_withdrawal(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderation:
+    """Return the verdict of *photo* without any decision, and without the hold of reports."""
     moderation = _without_decision(photo, blocklist_label, at)
-    if was_uncovered(photo):
-        moderation = on_uncovering(moderation, moderation.gate, at)
-    return after_hold(moderation, at) if reopened_reports.ask_to_hold else moderation
+    return on_uncovering(moderation, moderation.gate, at) if was_uncovered(photo) else moderation
+
+
+def on_reopening(before: Moderation, reports: Reports, at: datetime) -> Moderation:
+    """Return the verdict when an undo has opened *reports* again."""
+    return after_hold(before, at) if reports.ask_to_hold else before
 
 
 def _without_decision(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderation:

@@ -17,7 +17,7 @@ from photo_pipeline.domain.document import (
 from photo_pipeline.domain.messages import latest_event, outcome_of_run
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo, StageSlot, TimelineEntry, utc_now
-from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged
+from photo_pipeline.domain.review_changes import decision_undone, photo_judged
 from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
 from support.pipeline import make_photo
 
@@ -66,7 +66,7 @@ def test_event_timeline_keeps_run_starts_and_decisions() -> None:
     now = utc_now()
     decisions = (
         photo_judged(photo, verdict, at=now).entry,
-        decision_withdrawn(photo, by="ada", reason="a slip", at=now).entry,
+        decision_undone(photo, by="ada", reason="a slip", at=now).entry,
     )
     photo = photo.model_copy(update={"timeline": photo.timeline + decisions * MAX_DECISIONS})
     photo = _processed(photo, 1)

@@ -12,7 +12,7 @@ from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, awaiting
 from photo_pipeline.domain.photo import DETECT, Photo, Report, StageSlot, utc_now
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged, photo_reported
+from photo_pipeline.domain.review_changes import decision_undone, photo_judged, photo_reported
 from photo_pipeline.domain.runs.reprocessing import rerun
 from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER
 from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
@@ -240,7 +240,7 @@ async def test_a_withdrawn_decision_leaves_the_verdict_of_detection(
     await made.decide(approve=approve)
     photo = await made.photos.get(made.photo_id)
     later = photo.updated_at + timedelta(milliseconds=1)
-    change = decision_withdrawn(photo, by=ADA, reason="a slip", at=later)
+    change = decision_undone(photo, by=ADA, reason="a slip", at=later)
     photo = (await made.photos.apply(photo.id, photo.run, change)).photo
     assert photo.moderation is not None
     assert photo.moderation.verdict is verdict

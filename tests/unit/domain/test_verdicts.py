@@ -137,7 +137,8 @@ def decision(before, *, approve):
 def withdrawal(before, facts, label=None, report=None):
     photo = photo_with(before, facts)
     entry = photo.timeline[0].model_copy(update={"report": report})
-    return verdicts.on_withdrawal(photo, Reports((entry,), 1), label, NOW)
+    withdrawn = verdicts.on_withdrawal(photo, label, NOW)
+    return verdicts.on_reopening(withdrawn, Reports((entry,), 1), NOW)
 
 
 def dismissal(before, facts=CLEAN, label=None, *, edited=False):

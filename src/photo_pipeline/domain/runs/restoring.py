@@ -19,7 +19,15 @@ from photo_pipeline.domain.moderation import (
     blocklist_label_of,
     needs_moderator,
 )
-from photo_pipeline.domain.photo import Candidate, OriginalFile, Photo, Trash, created_at, utc_now
+from photo_pipeline.domain.photo import (
+    Candidate,
+    OriginalFile,
+    Photo,
+    Replaced,
+    Trash,
+    created_at,
+    utc_now,
+)
 from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.privacy import (
@@ -41,7 +49,7 @@ from photo_pipeline.domain.removal.takedowns import (
     lacks_text_removal,
 )
 from photo_pipeline.domain.removal.trash import as_if_restored, photo_restored, photo_trashed
-from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged
+from photo_pipeline.domain.review_changes import decisions_withdrawn, photo_judged
 from photo_pipeline.domain.runs.editing import (
     held_as_uncovered,
     moved_focal_point,
@@ -95,14 +103,17 @@ def hold_reason(photo: Photo) -> str | None:
 
 def repeated_verdict(photo: Photo, record: Takedown, blocklist_label: str | None) -> Change:
     if record.kind is TakedownKind.UNDECIDED:
-        return decision_withdrawn(
+        return decisions_withdrawn(
             photo, by=MODERATOR, reason=REASON, blocklist_label=blocklist_label, at=record.at
         )
     approve = record.kind is TakedownKind.APPROVED
+    is_same = photo.moderation is not None and photo.moderation.verdict == record.kind.value
+    reason = None if is_same else REASON  # None keeps the moderator's reason
     verdict = verdicts.on_decision(
-        photo.moderation, approve=approve, by=MODERATOR, reason=REASON, at=record.at
+        photo.moderation, approve=approve, by=MODERATOR, reason=reason, at=record.at
     )
-    return photo_judged(photo, verdict, at=record.at)
+    replaced = Replaced(moderation=verdicts.replaced_by_recovery(photo, record.at))
+    return photo_judged(photo, verdict, replaced=replaced, at=record.at)
 
 
 def repeated_edit(

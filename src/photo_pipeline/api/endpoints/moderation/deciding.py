@@ -29,12 +29,17 @@ from photo_pipeline.domain import verdicts
 from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict
-from photo_pipeline.domain.photo import Photo, Removal
+from photo_pipeline.domain.photo import Photo, Removal, Replaced
 from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Label, blocklist_entry
-from photo_pipeline.domain.removal.takedowns import blocking_of, decision_time, takedowns_of
+from photo_pipeline.domain.removal.takedowns import (
+    blocking_of,
+    decision_time,
+    takedowns_of,
+    unblocking_of,
+)
 from photo_pipeline.domain.removal.trash import as_if_restored
-from photo_pipeline.domain.reports import open_reports
-from photo_pipeline.domain.review_changes import decision_withdrawn, photo_judged, reports_dismissed
+from photo_pipeline.domain.reports import last_undone_decision, open_reports
+from photo_pipeline.domain.review_changes import decision_undone, photo_judged, reports_dismissed
 from photo_pipeline.domain.runs.editing import awaits_pictures
 from photo_pipeline.domain.runs.job import StoredJob
 from photo_pipeline.domain.runs.replacing import file_since
@@ -54,7 +59,7 @@ MAX_STATEMENT: Final = 2000
 BODY_BYTES: Final = 32_000  # JSON may need 12 bytes for a character
 
 UNDECIDED: Final = "undecided"
-"""The verdict that withdraws an approval or a rejection."""
+"""The verdict that undoes the latest approval or rejection."""
 DISMISS: Final = "dismiss"
 """The verdict that closes the reports, and decides nothing about the photo."""
 
@@ -100,7 +105,7 @@ class ReviewBody(BaseModel, frozen=True, extra="forbid"):
 
     @property
     def ends_rejection(self) -> bool:
-        """Whether the verdict ends a rejection, so that the picture leaves the blocklist."""
+        """Whether the verdict can end a rejection, so that the picture leaves the blocklist."""
         return self.verdict in ("approve", UNDECIDED)
 
     def given(self, *names: str) -> list[str]:
@@ -187,6 +192,8 @@ async def _give_verdict(request: web.Request, body: ReviewBody, by: str) -> Phot
         adds_to_blocklist = body.known and _has_seen_file(request, photo)
         if photo.replaced_at and (adds_to_blocklist or body.ends_rejection):
             await _detach_old_entry(photo, services)
+        if body.verdict == UNDECIDED and request.if_match is None and last_undone_decision(photo):
+            return []  # a client that repeats its request must not undo a further decision
         change = await _verdict_change(photo, body, by, services.stores.blocklist)
         # Preserve before the verdict is stored, because the owner may then erase the photo at once.
         await _preserve_seen_file(request, photo, body, by)
@@ -207,13 +214,35 @@ async def _update_blocklist(
     photo: Photo, body: ReviewBody, by: str, services: Services, *, may_add: bool
 ) -> BlocklistEntry | None:
     """Add the picture to the blocklist, or remove it; return the entry that was added."""
-    entry = None
-    if body.known and may_add:
-        entry = blocklist_entry(photo, label=body.known, by=by, at=decision_time(photo))
-        await services.stores.blocklist.put([entry])
-    elif body.ends_rejection:
-        await services.stores.blocklist.remove(photo.id)
+    blocklist = services.stores.blocklist
+    label = body.known if may_add else None
+    is_rejected = photo.moderation is not None and photo.moderation.verdict is Verdict.REJECTED
+    if body.ends_rejection and not is_rejected:
+        await blocklist.remove(photo.id)
+    elif body.verdict == UNDECIDED:
+        label = await _undo_blocklist_change(photo, services)
+    if label is None:
+        return None
+    entry = blocklist_entry(photo, label=label, by=by, at=decision_time(photo))
+    await blocklist.put([entry])
     return entry
+
+
+async def _undo_blocklist_change(photo: Photo, services: Services) -> str | None:
+    """Undo what the undone decision did to the blocklist, for a *photo* that stays rejected.
+
+    Remove an entry that a repeated rejection has added. Return the label of an entry that an
+    approval has removed.
+    """
+    undone = last_undone_decision(photo)
+    if undone is None or undone.entry.replaced is None:
+        return None
+    label = undone.entry.replaced.blocklist_label
+    if undone.entry.type is EventType.PHOTO_APPROVED:
+        return label
+    if label is None and await services.stores.blocklist.remove(photo.id):
+        await try_to_record([unblocking_of(photo.id)], services.blobs)
+    return None
 
 
 def _response(
@@ -258,7 +287,7 @@ async def _verdict_change(
         if moderation.verdict not in BY_A_PERSON:
             return None
         label = await find_label(photo, partial(blocklist.label_of, ignore=photo.id))
-        return decision_withdrawn(photo, by=by, reason=body.reason, blocklist_label=label, at=at)
+        return decision_undone(photo, by=by, reason=body.reason, blocklist_label=label, at=at)
     approve = body.verdict == "approve"
     decision = verdicts.on_decision(
         moderation, approve=approve, by=by, reason=body.reason, statement=body.statement, at=at
@@ -267,7 +296,12 @@ async def _verdict_change(
     same_statement = decision.statement == moderation.statement
     if same_verdict and same_statement and not has_listed_reports:
         return None
-    return photo_judged(photo, decision, at=at)
+    own_entry = (await blocklist.entries([photo.id])).get(photo.id)
+    replaced = Replaced(
+        moderation=verdicts.replaced_by_decision(photo, at),
+        blocklist_label=own_entry.label if own_entry else None,
+    )
+    return photo_judged(photo, decision, replaced=replaced, at=at)
 
 
 def _require_current_revision(request: web.Request, photo: Photo, body: ReviewBody) -> None:
@@ -324,9 +358,12 @@ API_DOCS[review_photo] = EndpointDoc(
     "Give a verdict on a photo. Any photo can be rejected, with or without a `gate`, even while it "
     "is processed or after it has failed; from then on only its status document is served. A photo "
     "with a verdict or a report can be approved, and is then served. The verdict applies to the "
-    "current run and later ones, and can be changed at any time; `undecided` withdraws it, and the "
-    "verdict of detection applies again. It closes no report, and reopens those that the decision "
-    "has closed.\n\n"
+    "current run and later ones, and can be changed at any time.\n\n"
+    "`undecided` undoes the latest decision. The photo returns to the decision or the hold that it "
+    "had before, or else to the verdict of detection. An earlier approval does not return if the "
+    "photo has changed since; it then waits for review. The undo closes no report, and reopens "
+    "those that the decision has closed. Directly after an undo, another one needs `If-Match`; "
+    "without it, the request counts as a repetition.\n\n"
     "`dismiss` closes the open reports and appeals, lifts their hold, and changes nothing else. "
     "Use it for a false report, because an approval also exempts the photo from the blocklist.\n\n"
     "A photo in the trash takes every verdict, which applies when it is restored.\n\n"
@@ -341,6 +378,7 @@ API_DOCS[review_photo] = EndpointDoc(
     "the rejection is withdrawn or the rejected photo is approved.\n\n"
     "The timeline records who decided and why. A changed verdict is published as an outcome "
     "event: `photo.approved`, `photo.rejected`, `photo.undecided` or `photo.dismissed`. An "
+    "undo that restores an earlier decision has the event of that decision. An "
     "approval, a rejection and a dismissal close the open reports, and the event lists them. "
     "Repeating a verdict changes nothing and publishes nothing, "
     "unless it closes reports or has a new `statement`.\n\n"
