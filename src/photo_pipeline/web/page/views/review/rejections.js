@@ -13,24 +13,19 @@ import { openRejectDialog } from "./reject-dialog.js";
 import { ANONYMOUS, forget, hasIgnored, postVerdict } from "./verdicts.js";
 
 const UNDO_MS = 30_000; // as for a deletion
-const OTHER_DECISIONS = ["photo.approved", "photo.undecided"];
-const REPORT_EVENTS = ["photo.reported", "photo.dismissed"];
-const RUN_STEPS = ["photo.queued", "stage.done"];
 
-const seenApproved = new Map(); // id: the revision that was approved when this browser rejected it
 let latest = null; // {undo, until}: the rejection that Ctrl Z undoes
 
 /**
  * Reject *photos* with a request *body*, and offer to undo that. Resolve to the errors by photo.
- * @param {Pick<Photo, "id" | "read" | "moderation" | "stale">[]} photos
+ * @param {Pick<Photo, "id" | "moderation" | "stale">[]} photos
  * @param {Map<string, number>} seen The revisions that the moderator saw, by id.
  */
 export async function reject(photos, body, seen) {
   const responses = [];
   const { done, errors } = await sendEach(photos, t("review.rejection.progress"), async (photo) => {
-    const { id, read, moderation } = photo;
+    const { id, moderation } = photo;
     if (isRejected(photo) && !photo.stale) return null;
-    if (moderation?.verdict === "approved") seenApproved.set(id, read);
     // The revision keeps the API from blocking or preserving a file that the moderator has not seen.
     const isAboutFile = body.known || body.copies || body.preserve_until;
     const document = await postVerdict(id, body, isAboutFile ? seen.get(id) : undefined);
@@ -115,49 +110,36 @@ function undoObstacle(current, seen) {
 
 /**
  * Give rejected *photos* their earlier state. Resolve to the status documents of those that have it.
- * @param {Pick<Api.StatusDocument, "id" | "revision" | "moderation" | "report_count">[]} photos
+ * @param {Pick<Api.StatusDocument, "id" | "revision" | "moderation">[]} photos
  */
 export async function undoRejections(photos) {
   latest = null;
   const { done, errors } = await sendEach(photos, t("review.rejection.progress"), async (photo) => {
     const { id } = photo;
-    // Without the status document, an earlier approval cannot be checked, and is not restored.
+    // Without the status document, the API refuses the undo after any change.
     const current = may("read") ? await refresh(id) : { ...photo, timeline: [] };
     const obstacle = undoObstacle(current, photo);
     if (obstacle) throw new Error(obstacle);
-    const verdict = wasApproved(current) && !current.report_count ? "approve" : "undecided"; // an approval closes reports
-    const document = await postVerdict(id, { verdict }, current.revision);
+    const document = await postVerdict(id, { verdict: "undecided" }, current.revision);
     merge(document);
     forget(document);
     return document;
   });
-  const inTrash = done.filter(({ status }) => status === "deleted").length;
-  const waiting = done.filter((photo) => photo.status !== "deleted" && held(photo)).length;
-  const published = done.length - inTrash - waiting;
+  const living = done.filter(({ status }) => status !== "deleted");
+  const inTrash = done.length - living.length;
+  const rejected = living.filter(isRejected).length;
+  const waiting = living.filter(held).length - rejected;
+  const published = living.length - rejected - waiting;
   toast(
     sentences(
       published > 0 && t("review.rejection.undone", { n: published }),
       inTrash > 0 && t("review.rejection.undoneInTrash", { n: inTrash }),
+      rejected > 0 && t("review.rejection.restored", { n: rejected }),
       waiting > 0 && t("review.again", { n: waiting }),
       failures("review.rejection.notUndone", errors),
     ),
   );
   return done;
-}
-
-/**
- * Whether the rejection has replaced an approval of the current picture. A later run may have made another picture.
- * @param {Api.StatusDocument} photo
- */
-function wasApproved({ id, timeline }) {
-  const before = timeline.findLast(({ type }) => OTHER_DECISIONS.includes(type));
-  if (before?.type !== "photo.approved") return false;
-  const later = timeline.filter(({ revision }) => revision > before.revision);
-  const rejectionIndex = later.findIndex(({ type }) => type === "photo.rejected");
-  const lastReport = later.slice(0, rejectionIndex).findLast(({ type }) => REPORT_EVENTS.includes(type));
-  if (lastReport?.type === "photo.reported") return false; // an approval would leave that report closed
-  const since = Math.max(before.revision, seenApproved.get(id) ?? 0);
-  return !timeline.some(({ type, revision }) => RUN_STEPS.includes(type) && revision > since);
 }
 
 const failures = (path, errors) =>

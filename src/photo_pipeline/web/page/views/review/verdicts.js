@@ -5,7 +5,6 @@ import { t } from "../../parts/text.js";
 import { toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { recount } from "../../service/counts.js";
-import { isRejected } from "../../service/photos.js";
 import { userName } from "../../service/session.js";
 import { judgedRevision, recordVerdict } from "./revisions.js";
 
@@ -32,33 +31,31 @@ export const undecided = (items, moment) => items.filter(({ id }) => !(confirmed
 /** The items that Undo brings back. */
 export const latest = () => decided.at(-1);
 
-/**
- * Whether a verdict about *item* can be undone. Undo withdraws the decision in force: after a dismissal that is an
- * earlier decision, and after an appeal it includes the earlier rejection, so Undo would publish the photo.
- */
-export function isUndoable(item, { verdict }) {
-  if (verdict === "dismiss") return false;
-  return !(isRejected(item) && item.report_count);
-}
+/** Whether a verdict can be undone. After a dismissal, Undo would hit an earlier decision. */
+export const isUndoable = ({ verdict }) => verdict !== "dismiss";
 
 /** Send the same verdict about each of *items*. Resolve to the responses; null unless the API has confirmed all. */
 export function decide(items, body) {
   items.forEach(forget);
-  const canUndo = items.every((item) => isUndoable(item, body));
-  keep(canUndo ? [...decided, items] : []); // else Undo would hit the decision before
+  keep(isUndoable(body) ? [...decided, items] : []); // else Undo would hit the decision before
   return send(items, body, true);
 }
 
 /** Undo the latest decision. Return its items, and whether the API has confirmed it. */
 export function undo() {
   const items = latest();
-  return { items, sent: withdraw(items) };
+  return { items, sent: returnToQueue(items) };
 }
 
-/** Return *items* to the queue. The toast replaces an earlier one, which may still offer this undo. */
+/** Undo the decisions on *items* of the queue. The toast replaces an earlier one, which may still offer this undo. */
+export function returnToQueue(items) {
+  toast(t("review.again", { n: items.length }));
+  return withdraw(items);
+}
+
+/** Undo the decisions on *items*. Resolve to the responses; null unless the API has confirmed all. */
 export function withdraw(items) {
   items.forEach(forget);
-  toast(t("review.again", { n: items.length }));
   return send(items, { verdict: "undecided" }, false);
 }
 
@@ -103,7 +100,10 @@ async function postWithdrawal(id, body, revision) {
     if (error.status !== STALE) throw error;
     const page = await fetchJson(`/review/decisions?id=${id}`, { quiet: true }).catch(() => null);
     const photo = page?.items[0]?.photo;
-    if (!photo?.reports?.length || photo.revision !== revision + photo.reports.length) throw error;
+    // Older reports were reopened by somebody else's undo, which must not be followed by another.
+    const decidedAt = Date.parse(photo?.decisions?.at(-1)?.at);
+    const added = photo?.reports?.filter(({ at }) => Date.parse(at) >= decidedAt).length;
+    if (!added || photo.revision !== revision + added) throw error;
     return postVerdict(id, body, photo.revision);
   }
 }
@@ -113,12 +113,13 @@ export const hasUnseenReports = (item, photo) => photo.report_count > (item.repo
 
 /** Send one verdict, unless somebody else has changed the photo. Resolve to the `photo`, or to an `error`. */
 async function sendOne(item, body, mark) {
+  const isUndo = body.verdict === "undecided";
   try {
-    const photo =
-      body.verdict === "undecided"
-        ? await postWithdrawal(item.id, body, await decidedRevision(item))
-        : await postVerdict(item.id, body, judgedRevision(item));
-    revisions.set(item.id, photo.revision);
+    const photo = isUndo
+      ? await postWithdrawal(item.id, body, await decidedRevision(item))
+      : await postVerdict(item.id, body, judgedRevision(item));
+    if (isUndo) revisions.delete(item.id);
+    else revisions.set(item.id, photo.revision);
     if (!hasUnseenReports(item, photo)) recordVerdict(item, photo.revision);
     mark.at = performance.now();
     return { photo };
@@ -126,9 +127,10 @@ async function sendOne(item, body, mark) {
     mark.at = 0;
     forget(item);
     // After a lost response the verdict may be in force, so Undo must remain possible.
-    if (!(error.status >= 400 && error.status < 500)) {
-      if (isUndoable(item, body)) keep([...decided, [item]]);
-      revisions.set(item.id, LOST);
+    if (!error.isRefusal) {
+      const mayHitEarlierDecision = !isUndo && Boolean(item.moderation?.by);
+      if (isUndoable(body) && !mayHitEarlierDecision) keep([...decided, [item]]);
+      if (!isUndo) revisions.set(item.id, LOST);
     }
     if (error.status !== STALE) toast(t("review.notConfirmed", { name: item.filename, reason: error.message }));
     return { error };

@@ -24,7 +24,7 @@ import { PAGE } from "../waiting.js";
  */
 export function Panel({ state, picture, actions, shortcuts }) {
   const { shown: item, complete, items, form } = state;
-  const { settle, cancel, undoDecision } = actions;
+  const { settle, closeForm, undoDecision } = actions;
   const version = `${item.id} ${item.revision} ${item.report_count}`;
   const ref = useRef(null);
   useLayoutEffect(() => {
@@ -72,9 +72,10 @@ export function Panel({ state, picture, actions, shortcuts }) {
     originalNotice(item, state.unveiled),
     why(item),
     watermark(item),
-    form?.verdict === "approve" && approveForm(settle, cancel),
+    form?.verdict === "approve" && approveForm(settle, closeForm),
     form?.verdict === "reject" &&
-      h(RejectForm, { photo: item, configured: state.reasons, shortcuts, settle, stay: cancel }),
+      h(RejectForm, { photo: item, configured: state.reasons, shortcuts, settle, stay: closeForm }),
+    form?.isSending && h("p", { role: "status" }, t("review.rejection.progress")),
     !form && [
       h(
         "div",

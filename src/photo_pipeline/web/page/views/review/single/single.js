@@ -7,6 +7,7 @@ import { problemNode } from "../../../parts/problem.js";
 import { t } from "../../../parts/text.js";
 import { useTitle } from "../../../parts/title.js";
 import { toast } from "../../../parts/ui.js";
+import { confirmDiscard, hasUnsavedWork } from "../../../parts/unsaved-work.js";
 import { isRejected } from "../../../service/photos.js";
 import { oneAtATime } from "../../../service/reads.js";
 import { dismissedKind, isApprovable, isDismissible } from "../choices.js";
@@ -17,7 +18,7 @@ import { reject as rejectPhotos } from "../rejections.js";
 import { CAUSES } from "../reports.js";
 import { judgedRevision, lookKey } from "../revisions.js";
 import { open } from "../veil.js";
-import { allSent, decide, hasIgnored, hasUnseenReports, isUndoable, latest, undo, withdraw } from "../verdicts.js";
+import { allSent, decide, hasIgnored, hasUnseenReports, isUndoable, latest, returnToQueue, undo } from "../verdicts.js";
 import { awaitsCover, preload, viewer } from "../viewer.js";
 import { onChanges } from "../waiting.js";
 import { reviewKeys } from "./keys.js";
@@ -39,7 +40,19 @@ export function SingleView({ query, id }) {
   const read = useMemo(() => oneAtATime(readQueue), []);
   const item = state.shown;
   const picture = useMemo(() => item && new ShownPicture(redraw), [item && lookKey(item), state.unveiled]);
-  const actions = { unveil, approve, approveWithStatement, dismiss, reject, cover, settle, undoDecision, cancel, move };
+  const actions = {
+    unveil,
+    approve,
+    approveWithStatement,
+    dismiss,
+    reject,
+    cover,
+    settle,
+    undoDecision,
+    cancel,
+    closeForm,
+    move,
+  };
 
   useTitle(t("review.name"));
   useKeys(reviewKeys(state, picture?.zoom, shortcuts, actions));
@@ -80,6 +93,7 @@ export function SingleView({ query, id }) {
   }
 
   function move(by) {
+    if (state.form) return;
     state.move(by);
     redraw();
   }
@@ -145,9 +159,11 @@ export function SingleView({ query, id }) {
 
   /** Send the verdict about the shown photo, and show the next one. */
   async function settle(body) {
+    if (state.form?.isSending) return;
     const name = item.filename;
-    state.remove(item);
     const sent = decide([item], body);
+    if (hasUnsavedWork(root.current) && !(await keepFormUntil(sent))) return;
+    state.remove(item);
     showResult(sent);
     const action = toastAction(body);
     toast(doneText(item, body), action);
@@ -161,19 +177,33 @@ export function SingleView({ query, id }) {
     toast(sentences(done, sideEffects(body, [document])), action);
   }
 
+  /** Leave the form with its typed text open until the API responds. Resolve to whether it has confirmed the verdict. */
+  async function keepFormUntil(sent) {
+    const { form } = state;
+    form.isSending = true;
+    redraw();
+    if (await sent) return true;
+    form.isSending = false;
+    await read();
+    // A verdict on a photo that has changed would be refused again.
+    if (state.form === form && lookKey(state.current) !== lookKey(item)) state.form = null;
+    redraw();
+    return false;
+  }
+
   /** The action that corrects a mistaken verdict. The toast outlives this view and later decisions. */
   function toastAction({ verdict }) {
-    if (isUndoable(item, { verdict })) {
-      const run = () => (root.current && latest()?.includes(item) ? undoDecision() : withdraw([item]));
+    if (isUndoable({ verdict })) {
+      const run = () => (root.current && latest()?.includes(item) ? undoDecision() : returnToQueue([item]));
       return { text: t("common.undo"), run };
     }
-    if (verdict === "dismiss" && !isRejected(item))
-      return { text: t("review.rejectInstead"), run: () => rejectInstead(item), ms: CORRECTION_MS };
-    return verdict === "approve" ? { text: t("review.rejectAgain"), run: () => rejectAgain(item) } : null;
+    if (isRejected(item)) return null;
+    return { text: t("review.rejectInstead"), run: () => rejectInstead(item), ms: CORRECTION_MS };
   }
 
   function undoDecision(event) {
     if (!latest() || event?.detail > 1) return false; // a double click undoes only one
+    if (hasUnsavedWork(root.current)) return false;
     const { items, sent } = undo();
     state.restore(items);
     state.unconfirmed = items;
@@ -198,9 +228,13 @@ export function SingleView({ query, id }) {
   function cancel() {
     if (picture?.zoom.reset()) return true;
     if (!state.form) return false;
+    confirmDiscard(root.current, closeForm);
+    return true;
+  }
+
+  function closeForm() {
     state.form = null;
     redraw();
-    return true;
   }
 
   function content() {
@@ -209,7 +243,7 @@ export function SingleView({ query, id }) {
     return [viewer(item, picture, state.unveiled, unveil), h(Panel, { state, picture, actions, shortcuts })];
   }
 
-  return h("div", { ref: root, class: "review" }, content());
+  return h("div", { ref: root, class: "review", "data-keeps-work": true }, content());
 }
 
 /** @param {Api.ReviewItem} item */
@@ -225,10 +259,4 @@ async function rejectInstead(/** @type {Api.ReviewItem} */ item) {
   await allSent();
   const seen = new Map([[id, item.revision]]);
   openRejectDialog(t("review.rejection.title", { n: 1, name }), item, (body) => rejectPhotos([{ id }], body, seen));
-}
-
-/** Give an approved *item* its earlier rejection again. */
-async function rejectAgain(/** @type {Api.ReviewItem} */ { id, moderation: { reason, statement } }) {
-  await allSent();
-  rejectPhotos([{ id }], { verdict: "reject", reason, statement }, new Map());
 }

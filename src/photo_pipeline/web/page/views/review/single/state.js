@@ -15,7 +15,7 @@ export class ReviewState {
   isRead = false;
   error = null; // of the latest read
   unconfirmed = []; // the items of an Undo that the API has not confirmed; its message must stay
-  /** @type {{verdict: "approve" | "reject", item: Api.ReviewItem}} The open form for a statement or a reason. */
+  /** @type {{verdict: "approve" | "reject", item: Api.ReviewItem, isSending?: boolean}} The open form for a statement or a reason. */
   form = null;
   #at = 0;
   #change = null; // the `id` of the photo that has changed while it was shown, and the `kind` of that change
@@ -75,9 +75,9 @@ export class ReviewState {
     return gone;
   }
 
+  /** An open form stays, so that its text is not lost. */
   fail(error) {
-    this.error = error;
-    this.form = null;
+    if (!this.form) this.error = error;
   }
 
   /** Move forwards or backwards in the queue. */
