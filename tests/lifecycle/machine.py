@@ -158,7 +158,7 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
         url: str,
         photo: Photo,
         *outcomes: int,
-        revision: int = 0,
+        revision: int | str = 0,
         reaches_trash: bool = False,
         form: aiohttp.FormData | None = None,
         **body: Any,
@@ -772,10 +772,25 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
     @has_photos
     @rule(number=photos, in_trash=rarely)
     def undo(self, number: int, in_trash: bool = False) -> None:
+        """Undo one decision. That publishes no photo that was held before this decision."""
         photo = self.pick_restorable(number, in_trash)
-        if self.judge(photo, "undecided"):
-            photo.undo()
+        was_held = photo.was_held_before_decision
+        # With If-Match, an undo that follows another one is no repetition.
+        if not self.judge(photo, "undecided", revision="*"):
+            self.look(photo)
+            return
+        published = was_held and self.check.pictures_for(VISITOR, photo)
+        assert not published, f"an undo has published {published} of {photo}"
+        photo.undo()
+        if photo.restored and photo.file != SPAM:  # the backup decides what an undo brings back
+            entries = self.service.call(MODERATOR, "GET", "/known?limit=200")["items"]
+            is_listed = any(entry["photo_id"] == photo.id == entry["id"] for entry in entries)
+            if is_listed and "rejected" in photo.possible("verdict"):
+                photo.blocklisted |= {photo.file}
+            elif len(photo.possible("verdict")) > 1:
+                photo.blocklisted -= {photo.file}
         self.look(photo)
+        photo.end_undo()
 
     @precondition(lambda self: any(photo.reports for photo in self.library.restorable))
     @rule(number=photos)

@@ -15,10 +15,11 @@ Two promises compare a photo with a *twin*, which exists only here:
 history.py has a third twin, for jobs that were undone. job_model.py has the promises about jobs.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from copy import deepcopy
 from dataclasses import dataclass, field, replace
 from functools import wraps
+from itertools import chain, combinations, product
 from typing import Any, NamedTuple
 
 from lifecycle.history import KEY, OWNER, History, Request, now
@@ -51,6 +52,7 @@ COPIED = File(-24_003)  # several photos have it, so no moderator blocks it
 MIRRORED_HASH = "bbf4d8fb0c550628"
 RELEASED = frozenset({None, "passed", "approved"})
 WAITING = frozenset({"review", "blocked"})
+DECIDED = frozenset({"approved", "rejected"})
 CREATORS = ("X", "Y")  # short enough for the watermark of a tiny picture
 FIXED_CREATOR = "Z"
 
@@ -85,6 +87,15 @@ class Report(NamedTuple):
 
 
 Reports = tuple[Report, ...]
+
+
+class Decision(NamedTuple):
+    """An approval or a rejection, with the state that it has replaced."""
+
+    verdicts: frozenset[str | None]  # the possible ones, without the hold of reports
+    reports: Reports  # it has closed them
+    blocklisted: frozenset[File]
+    new_pictures: int
 
 
 class Credits(NamedTuple):
@@ -142,7 +153,10 @@ class Photo:
     lost_files: frozenset[File] = frozenset()  # the former files that no backup had
     owed_to_archive: frozenset[File] = frozenset()  # the former files that were not held
     reports: Reports = ()  # the open ones
-    closed: frozenset[Reports] = frozenset({()})  # by the last decision; a restore adds doubt
+    decisions: tuple[Decision, ...] = ()  # those since the latest restore that undos can reach
+    lost_decisions: bool = field(default=False, compare=False)  # a restore has left doubt about it
+    closed: frozenset[Reports] = frozenset({()})  # by the decisions from before that restore
+    held_before_restore: bool = field(default=False, compare=False)  # before the latest of those
     without_hold: frozenset[str | None] = frozenset()  # its possible verdicts without those reports
     evidence: File | None = None  # the file that a moderator believes to be preserved
     was_preserved: bool = False
@@ -652,48 +666,105 @@ class Photo:
             self.swapped = self.swapped and None
         self.reports = ()
 
+    def _decide(self, verdict: str) -> None:
+        """Close the reports, and note what an undo brings back. A repetition changes nothing."""
+        if self.reports or self.verdict != verdict:
+            verdicts = self.without_hold if self.is_held else frozenset({self.verdict})
+            if (self.running or self.undetected) and not verdicts & DECIDED:
+                verdicts |= {"passed"}  # it may be pending, so that a later run judges it
+            decision = Decision(verdicts, self.reports, self.blocklisted, self.new_pictures)
+            self.decisions += (decision,)
+        self.verdict, self.reports = verdict, ()
+
     def approve(self) -> None:
-        if self.reports or self.verdict != "approved":  # otherwise the decision changes nothing
-            self.closed = frozenset({self.reports})
-        self.verdict, self.swapped, self.reports = "approved", False, ()
-        self.exempt = True
+        self._decide("approved")
+        self.swapped, self.exempt = False, True
         self.blocklisted -= {self.file}
 
     def reject(self, *, blocklist: bool) -> None:
-        """Close the reports. A rejection ends no hold, even if it is repeated."""
         if self.verdict != "rejected":
             self._take_down()
-            self.closed = frozenset({()})
-        self.closed = frozenset(earlier + self.reports for earlier in self.closed)
-        self.verdict, self.reports = "rejected", ()
+        self._decide("rejected")
         if blocklist and not self.replaced_unseen:
             self.blocklisted |= {self.file}
 
-    def undo(self) -> None:
-        self.blocklisted -= {self.file}
-        if self.verdict not in ("approved", "rejected"):
-            return
-        # The gate of an earlier run may have held it.
-        detected = {self.rules.detected} if self.rules.detected else {None, "passed"}
-        self.allow(verdict=detected | {"review"} if self.gated or self.uncovered else detected)
-        self.exempt = False
-        if self.file == LOOKALIKE and self.rules.detected:
-            self.allow(verdict={"review"})
-        if self.file == SPAM:
-            self.allow(verdict={"blocked"})
-        self._reopen_reports()
+    @property
+    def was_held_before_decision(self) -> bool:
+        """Whether moderation certainly kept the photo from visitors before its latest decision."""
+        if self.verdict not in DECIDED:
+            return False
+        if not self.decisions:
+            return self.held_before_restore
+        latest = self.decisions[-1]
+        return not latest.verdicts & RELEASED or any(report.hold for report in latest.reports)
 
-    def _reopen_reports(self) -> None:
-        """Reopen the reports that the decision has closed. All holds are in force again."""
-        self.allow(reports={closed + self.reports for closed in self.closed})
-        self.closed = frozenset({()})
-        self.without_hold = frozenset(self.possible("verdict"))
-        held = {"review" if each in RELEASED else each for each in self.without_hold}
+    def undo(self) -> None:
+        """Return to the state before the latest decision."""
+        blocklisted = self.blocklisted
+        self.blocklisted -= {self.file}
+        if self.verdict not in DECIDED:
+            return
+        was_approved = self.verdict == "approved"
+        self.swapped = self.swapped or None
+        if not self.decisions:
+            self._undo_unknown_decision()
+            return
+        decision = self.decisions[-1]
+        self.decisions = self.decisions[:-1]
+        verdicts = set().union(*(self._restored(each, decision) for each in decision.verdicts))
+        if verdicts == {"rejected"}:
+            self._take_down()
+        if "rejected" in verdicts and self.file in decision.blocklisted:
+            # Only an approval has removed the entry.
+            self.blocklisted = blocklisted | {self.file} if was_approved else blocklisted
+        self._reopen(verdicts, {decision.reports})
+
+    def _restored(self, verdict: str | None, decision: Decision) -> set[str | None]:
+        """Return what may become of a *verdict* that the undone *decision* had replaced."""
+        if verdict == "rejected":
+            return {"rejected"}
+        detected = self._detected_verdicts()
+        if verdict in (None, "passed"):
+            return detected
+        held = (detected & WAITING) | {"review" if verdict == "approved" else verdict}
+        if verdict == "approved" and decision.new_pictures == self.new_pictures:
+            return held | {"approved"}  # unless a text has changed
+        return held
+
+    def _detected_verdicts(self) -> set[str | None]:
+        if self.file == SPAM:
+            return {"blocked"}
+        if self.file == LOOKALIKE and self.rules.detected:
+            return {"review"}
+        detected = {self.rules.detected} if self.rules.detected else {None, "passed"}
+        # The gate of an earlier run may have held it.
+        return detected | {"review"} if self.gated or self.uncovered else detected
+
+    def _undo_unknown_decision(self) -> None:
+        """Undo a decision from before a restore, or an approval that a dismissal brought back."""
+        verdicts = self._detected_verdicts() | self._held_as
+        if self.lost_decisions:
+            verdicts |= DECIDED
+        self.held_before_restore = False
+        self._reopen(verdicts, self.closed | {()})
+
+    def _reopen(self, verdicts: set[str | None], closed: Collection[Reports]) -> None:
+        """Allow *verdicts*, and reopen one of the *closed* reports, whose hold applies again."""
+        self.allow(reports={each + self.reports for each in closed})
+        self.without_hold = frozenset(verdicts)
+        self.exempt = "approved" in verdicts
+        held = {"review" if each in RELEASED else each for each in verdicts}
         holds = [any(report.hold for report in reports) for reports in self.allowed["reports"]]
         if all(holds):
             self.allow(verdict=held)
-        elif any(holds):
-            self.allow(verdict=held | self.without_hold)
+        else:
+            self.allow(verdict=held | verdicts if any(holds) else verdicts)
+
+    def end_undo(self) -> None:
+        """Note the observed result of an undo. No undo reaches past an undecided state."""
+        if self.verdict not in DECIDED:
+            self.decisions, self.closed = (), frozenset({()})
+            self.lost_decisions = self.held_before_restore = False
 
     def delete(self, request: Request, *, trash: bool) -> None:
         """Delete the photo. If anybody but its owner repeats that, the owner cannot restore it."""
@@ -764,7 +835,9 @@ class Photo:
         """
         self.restored, self.swapped, self.missed_preset = True, None, None
         self.owner_may_restore = False  # a key may have deleted it again since the backup
-        if saved == self or self.erased:
+        is_unchanged = saved == self
+        self._lose_decisions(saved)
+        if is_unchanged or self.erased:
             return
         self.hidings = self.hidings.after_restore(saved.hidings if saved else History())
         self.deletions = self.deletions.after_restore(saved.deletions if saved else History())
@@ -778,11 +851,7 @@ class Photo:
             return
         self.embedded = None
         # Later reports are lost. A repeated decision closes or reopens the others.
-        reports = {(), *saved.possible("reports"), *saved.closed} if saved else {()}
-        if saved:
-            reports |= {closed + saved.reports for closed in saved.closed}
-        self.allow(reports=reports)
-        self.closed = frozenset(reports)
+        self.allow(reports=set(self.closed))
         creators = then_or_now("creator")
         self.allow(creator=creators, drawn={None, *then_or_now("drawn"), *creators})
         self.allow(caption=then_or_now("caption") if saved else {None})
@@ -803,6 +872,23 @@ class Photo:
         released = RELEASED if (self.without_hold or self.possible("verdict")) & RELEASED else ()
         self.without_hold = frozenset({*self._held_as, *released})
         self.allow(verdict=self._verdicts_after_restore(saved))
+
+    def _lose_decisions(self, saved: "Photo | None") -> None:
+        """Keep only what is certain, because ``recover`` repeats only the latest decision."""
+        self.held_before_restore = self.was_held_before_decision
+        self.lost_decisions = self.lost_decisions or bool(self.decisions) or self.moderated
+        self.decisions = ()
+        self.closed = saved.report_groups() if saved else frozenset({()})
+
+    def report_groups(self) -> frozenset[Reports]:
+        """Return each series of its reports that undos could open together."""
+        groups = {()}
+        closed = [decision.reports for decision in self.decisions]
+        for earliest, latest in product(self.closed, self.possible("reports")):
+            parts = [earliest, *closed, latest]
+            for start, end in combinations(range(len(parts) + 1), 2):
+                groups.add(tuple(chain(*parts[start:end])))
+        return frozenset(groups)
 
     def _restore_copyright(self, saved: "Photo | None") -> None:
         """The current file's notice applies, or else the one that the backup has."""

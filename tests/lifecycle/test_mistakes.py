@@ -25,6 +25,20 @@ def test_mistakes_of_the_back_end_publish_nothing(life):
     assert not any(photo.public for photo in life.library.photos)
 
 
+def test_undo_publishes_no_photo_that_was_rejected_before(life):
+    for number in (0, 1):
+        life.reject(number=number, blocklist=True)
+        life.report(number=number, kind="appeal", hold=False)
+    life.back_up(delete=True)
+    life.approve(number=0, sends="current")
+    life.reject(number=1, blocklist=False)
+    life.undo(number=0)
+    life.restore()
+    life.undo(number=1)
+    assert [photo.verdict for photo in life.library.photos] == ["rejected", "rejected"]
+    life.finish()
+
+
 def test_lost_cover_needs_a_review_even_after_a_restore(life):
     for number in (0, 1):
         life.cover(number=number, caller=MODERATOR)

@@ -193,6 +193,13 @@ def _is_none(value: object) -> bool:
     return value is None
 
 
+class Replaced(_Facts):
+    """What a moderator's decision has replaced, and its undo brings back."""
+
+    moderation: Moderation
+    blocklist_label: str | None = None  # of the entry that a rejection of this photo had added
+
+
 class TimelineEntry(_Facts):
     """One change of a photo. The n-th entry (from 1) belongs to revision n."""
 
@@ -210,6 +217,9 @@ class TimelineEntry(_Facts):
     statement: str | None = Field(None, exclude_if=_is_none)  # of a decision, for the owner
     report: Report | None = Field(None, exclude_if=_is_none)
     closed_reports: int | None = Field(None, exclude_if=_is_none)  # how many a decision has closed
+    replaced: Replaced | None = Field(None, exclude_if=_is_none)  # earlier releases lack it
+    is_undo: bool = Field(default=False, exclude_if=lambda is_undo: not is_undo)
+    """The entry is no new decision: it undoes the latest one, and restores one of this type."""
     published_as: EventType | None = Field(None, exclude_if=_is_none)  # one of EDIT_EVENTS
 
     @property

@@ -17,6 +17,7 @@ from photo_pipeline.domain.moderation import (
 from photo_pipeline.domain.photo import Report, StageSlot, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.reports import Reports
+from photo_pipeline.domain.review_changes import photo_judged
 from photo_pipeline.domain.status import EventType, StageStatus
 from support.pipeline import make_photo
 
@@ -57,6 +58,8 @@ hold, unsafe, dismissal     |none     blocked  blocked  blocked  blocked  approv
 hold, near entry, dismissal |review   review   review   review   blocked  approved rejected review
 approval                    |approved approved approved approved approved approved approved approved
 rejection                   |rejected rejected rejected rejected rejected rejected rejected rejected
+approval, undo              |passed   passed   passed   review   blocked  approved rejected review
+rejection, undo             |passed   passed   passed   review   blocked  approved rejected review
 withdrawal, clean           |.        .        .        .        .        passed   passed   .
 withdrawal, unsafe          |.        .        .        .        .        blocked  blocked  .
 withdrawal, before detection|.        .        .        .        .        pending  pending  .
@@ -134,6 +137,14 @@ def decision(before, *, approve):
     return verdicts.on_decision(before, approve=approve, by="moderator", reason=None, at=NOW)
 
 
+def undo(before, *, approve):
+    photo = photo_with(before)
+    decided = decision(before, approve=approve)
+    timeline = (*photo.timeline, photo_judged(photo, decided, at=NOW).entry)
+    judged = photo.model_copy(update={"moderation": decided, "timeline": timeline})
+    return verdicts.on_undo(judged, None, NOW)
+
+
 def withdrawal(before, facts, label=None, report=None):
     photo = photo_with(before, facts)
     entry = photo.timeline[0].model_copy(update={"report": report})
@@ -196,6 +207,8 @@ EVENTS = {
     "hold, near entry, dismissal": lambda before: dismissal(before, CLEAN, SIMILAR),
     "approval": lambda before: decision(before, approve=True),
     "rejection": lambda before: decision(before, approve=False),
+    "approval, undo": lambda before: undo(before, approve=True),
+    "rejection, undo": lambda before: undo(before, approve=False),
     "withdrawal, clean": lambda before: withdrawal(before, CLEAN),
     "withdrawal, unsafe": lambda before: withdrawal(before, UNSAFE),
     "withdrawal, before detection": lambda before: withdrawal(before, None),

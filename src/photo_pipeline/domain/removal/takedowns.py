@@ -366,7 +366,8 @@ def keeps_in_trash(deletion: Takedown) -> bool:
 def lacks_change(photo: Photo, record: Takedown) -> bool:
     """Return whether the edit, file or verdict of *record* overrides the state of *photo*.
 
-    An approval is reapplied only to undo a rejection, and only if no edit has followed it.
+    An approval is reapplied only over another decision, and only if no edit has followed it. A
+    decision is reapplied even over an equal one, or an undo would go back one decision too far.
     """
     if record.kind in VERDICTS:
         photo = as_if_restored(photo)
@@ -394,8 +395,8 @@ def _lacks_verdict(photo: Photo, record: Takedown, *, follows_edit: bool) -> boo
     if record.kind is TakedownKind.UNDECIDED:
         return verdict in BY_A_PERSON
     if record.kind is TakedownKind.APPROVED:
-        return verdict is Verdict.REJECTED and follows_edit
-    return verdict is not Verdict.REJECTED  # the record is a rejection
+        return verdict in BY_A_PERSON and follows_edit
+    return True  # the record is a rejection
 
 
 def lacks_blocking(entry: BlocklistEntry | None, record: Takedown) -> bool:

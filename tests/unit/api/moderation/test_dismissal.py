@@ -139,7 +139,9 @@ async def test_withdrawal_leaves_a_hold_in_force(site: FakeSite, steps: str) -> 
     for step in steps.split():
         await (site.report(**reports[step]) if step in reports else site.review(verdict=step))
 
-    await site.review(verdict="undecided")
+    for _ in range(steps.count("reject")):
+        body = {"verdict": "undecided", "by": "ada"}
+        await site.json("POST", "/review/{}", json=body, headers={"If-Match": "*"})
 
     assert not await site.is_served()
     (item,) = (await site.json("GET", "/review"))["items"]

@@ -1,12 +1,13 @@
 """An undo returns to the state before that one decision, and publishes nothing that was held."""
 
-from itertools import product
 from typing import Any
 
 import pytest
+from PIL import Image
 
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
+from support.pictures import save
 from support.recovery import takedown_recovery
 
 pytestmark = pytest.mark.mongodb
@@ -22,6 +23,7 @@ async def act(site: FakeSite, steps: str) -> None:
             case "hold":
                 assert await site.report(hold=True) == 200
             case "crop":
+                site.world.store_original(site.photo, save(Image.new("RGB", (64, 64))))
                 await site.json("PATCH", "/photos/{}", json={"edit": {"crop": [0, 0, 0.5, 1]}})
                 await site.world.run()
             case "caption":
@@ -90,7 +92,8 @@ HISTORIES = [
 ]
 
 
-@pytest.mark.parametrize(("history", "decision"), product(HISTORIES, ["approve", "block"]))
+@pytest.mark.parametrize("history", HISTORIES)
+@pytest.mark.parametrize("decision", ["approve", "block"])
 async def test_undo_restores_the_state_before_the_decision(
     site: FakeSite, history: str, decision: str
 ) -> None:
@@ -148,7 +151,7 @@ async def test_undo_in_the_trash_applies_after_the_restore(site: FakeSite) -> No
     await act(site, "reject appeal approve")
     await site.delete(site.operator)
     await review(site, **UNDO)
-    assert await site.restore(site.operator) == 200
+    assert await site.restore(site.operator) == 202
     assert (await state(site))["verdict"] == "rejected"
 
 

@@ -26,6 +26,7 @@ export const draftOf = (id, name) => drafts.get(keyOf(id, name))?.text;
 /** Keep the *text* of a photo's field, unless the API certainly has it as *stored*. */
 export function keepDraft(id, name, text, stored) {
   const key = keyOf(id, name);
+  /** @type {Draft} */
   const draft = drafts.get(key) ?? { id, name, text, base: stored };
   draft.text = text;
   if (draft.sent === undefined && isSameText(text, stored, name)) drafts.delete(key);

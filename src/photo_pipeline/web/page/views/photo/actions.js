@@ -84,9 +84,7 @@ const embed = (photo) => openEmbed({ ...photo, alt_text: draftOf(photo.id, "alt_
 function askAndReject(photo) {
   const { id, filename, revision, moderation } = photo;
   const title = t("review.rejection.title", { n: 1, name: filename });
-  openRejectDialog(title, photo, (body) =>
-    reject([{ id, read: revision, moderation }], body, new Map([[id, revision]])),
-  );
+  openRejectDialog(title, photo, (body) => reject([{ id, moderation }], body, new Map([[id, revision]])));
 }
 
 /** Reprocess the photo; its current preset is preselected. Unchanged stages are skipped. */

@@ -12,7 +12,7 @@ let reasons = null; // as the service has configured them
 
 /**
  * Ask for the reason of a rejection of *photo* (null for several).
- * @param {(body: object) => Promise<Map<object, Error>>} settle Sends the request body; resolves to the errors by photo.
+ * @param {(body: object) => Promise<Map<object, any>>} settle Sends the request body; resolves to the errors by photo.
  */
 export async function openRejectDialog(title, photo, settle) {
   reasons ??= (await readWaiting(null, null, 1).catch(() => null))?.reasons;
