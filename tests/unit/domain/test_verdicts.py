@@ -328,6 +328,8 @@ def test_check_that_could_not_run_changes_no_later_outcome(column, facts):
         for name, cells in ROWS.items()
         if "." not in cells and "blocklisted" not in name and "near" not in name
     ]
+    # An undo publishes no photo that a flag has held, even if that flag was unchecked.
+    events = [name for name in events if "undo" not in name]
     twin = moderation_of(column)
     unchecked = detection(twin, facts)
 

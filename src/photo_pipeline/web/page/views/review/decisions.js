@@ -6,7 +6,7 @@ import { h, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
-import { button, emptyView, go, linkButton, openDialog } from "../../parts/ui.js";
+import { button, emptyView, go, linkButton, openDialog, toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { ownerText } from "../../service/owners.js";
 import { readItems } from "../../service/pages.js";
@@ -225,10 +225,20 @@ function reveal(photo) {
 
 /** Undo the decision about *photo*, and return what has become of it; null if the API has refused. */
 async function undoneText(photo) {
-  const [undone] = (await (isRejected(photo) ? undoRejections([photo]) : withdraw([photo]))) ?? [];
+  const wasRejected = isRejected(photo);
+  const [undone] = (await (wasRejected ? undoRejections([photo]) : withdraw([photo]))) ?? [];
   if (!undone) return null;
-  if (undone.status === "deleted") return t("review.log.staysInTrash");
-  return t(isRejected(photo) && !held(undone) ? "review.log.published" : "review.log.waitsAgain");
+  const text = t(`review.log.${undoResultOf(undone, wasRejected)}`);
+  if (!wasRejected) toast(text); // a rejection has its own toast
+  return text;
+}
+
+/** What an undo has made of *photo*, as a key of the texts `review.log`. */
+function undoResultOf(photo, wasRejected) {
+  if (photo.status === "deleted") return "staysInTrash";
+  if (isRejected(photo)) return "rejectedAgain";
+  if (held(photo)) return "waitsAgain";
+  return wasRejected ? "published" : "staysReleased";
 }
 
 function LargestPicture({ photo }) {
