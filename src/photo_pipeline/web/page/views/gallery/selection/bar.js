@@ -14,7 +14,7 @@ export function selectionBar(controller, run) {
   const { selection } = controller;
   const { size } = selection;
   const { total } = controller;
-  const hasAll = Boolean(selection.everything) || (total !== null && size >= total);
+  const hasAll = total === null || size === null ? Boolean(selection.everything) : size >= total;
   const allText = total === null ? t("gallery.selectAll") : t("gallery.selectAllOf", { n: total });
   const more = { kind: "others", "aria-haspopup": "dialog", onClick: () => openMenu(size, run) };
   const clear = { kind: "clear square", "aria-label": t("gallery.clear"), onClick: () => controller.clear() };

@@ -11,7 +11,7 @@ const RECOUNT_DELAY_MS = 1000; // batches many changes
 /** Identifies the search of a list, regardless of its order. */
 const searchOf = (list) => JSON.stringify(list.terms);
 
-/** Photos of one list: some, or everything that its search finds, except those in `without`. */
+/** Photos of one list: `photos`, and perhaps `everything` that its search found at a time, except those in `without`. */
 export class Selection {
   /** @type {Set<Photo>} */
   photos = new Set();
@@ -29,15 +29,19 @@ export class Selection {
   }
 
   has(photo) {
-    if (!this.everything) return this.photos.has(photo);
-    return !this.#without.has(photo) && Boolean(photo.id) && Date.parse(photo.created_at) <= this.everything.at;
+    return this.#isPartOfEverything(photo) ? !this.#without.has(photo) : this.photos.has(photo);
+  }
+
+  #isPartOfEverything({ id, created_at: createdAt }) {
+    return Boolean(this.everything && id) && Date.parse(createdAt) <= this.everything.at;
   }
 
   /** How many are selected; null while the service counts them. */
   get size() {
     if (!this.everything) return this.photos.size;
+    if (this.everything.n === null) return null;
     const deselected = [...this.#without].filter((photo) => !this.list.excludes(photo));
-    return this.everything.n && Math.max(0, this.everything.n - deselected.length);
+    return Math.max(0, this.everything.n - deselected.length) + this.photos.size;
   }
 
   get isEmpty() {
@@ -53,7 +57,7 @@ export class Selection {
     this.version += 1;
     const some = photos.filter(({ id, status }) => id && status !== "deleted"); // not those that are still uploading
     for (const photo of some) {
-      if (this.everything) this.#without[on ? "delete" : "add"](photo);
+      if (this.#isPartOfEverything(photo)) this.#without[on ? "delete" : "add"](photo);
       else this.photos[on ? "add" : "delete"](photo);
     }
     if (this.isEmpty) this.clear();
@@ -117,21 +121,21 @@ export class Selection {
   /** Count again what "everything" is. */
   recount = oneAtATime(async () => {
     const { everything } = this;
-    if (!everything?.n) return;
+    if (!everything || everything.n === null) return;
     everything.n = (await countChosen(everything.terms)) ?? everything.n;
     if (this.everything === everything && this.isEmpty) this.clear();
     this.changed();
   });
 
   /**
-   * The selection as jobs and links take it: search terms only if nothing was deselected.
+   * The selection as jobs and links take it: search terms only if nothing was deselected or added.
    * Otherwise it names each photo, and is null if there are too many.
    */
   async chosen() {
     if (!this.everything) return [...this.photos];
-    if (!this.#without.size) return this.everything.terms;
+    if (!this.#without.size && !this.photos.size) return this.everything.terms;
     const found = await readChosen(this.everything.terms, { limit: MAX_IDS + this.#without.size + 1 });
-    const selected = found.filter((photo) => !this.#without.has(photo));
+    const selected = [...this.photos, ...found.filter((photo) => !this.#without.has(photo))];
     return selected.length > MAX_IDS ? null : selected;
   }
 }
