@@ -142,16 +142,36 @@ async def test_counts_of_a_partly_loaded_search_follow_changes(site: Site, page:
     unloaded, *_ = await site.upload("a.jpg", "b.jpg", "c.jpg", creator="Ana")
 
     async def load_only_two(route: Route) -> None:
-        if "cursor=" not in route.request.url:
-            await route.continue_(url=route.request.url.replace("limit=200", "limit=2"))
+        url = route.request.url
+        if "cursor=" not in url:  # the second page never arrives
+            await route.continue_(url=url.replace("limit=200", "limit=2"))
 
-    await page.route(re.compile(r"/photos\?.*limit=200"), load_only_two)
+    await page.route(re.compile(r"/photos\?.*limit=200&partial"), load_only_two)
     await site.search("creator=Ana")
     await page.get_by_role("checkbox", name="Select 3 photos").check()
     await expect(page.get_by_text("3 selected")).to_be_visible()
     await site.change(unloaded, creator="Bob")
     await expect(page.get_by_role("heading", name="2 photos")).to_be_visible()
     await expect(page.get_by_text("2 selected")).to_be_visible()
+
+    # "All" was chosen before this upload, so the photo is selected only on request.
+    await site.upload("later.jpg", creator="Ana")
+    await expect(page.get_by_role("button", name="Select all 3")).to_be_visible()
+    await page.get_by_role("link", name="later.jpg").click()
+    await expect(page.get_by_text("3 selected")).to_be_visible()
+    await page.get_by_role("button", name="Visibility").click()
+    await page.get_by_role("button", name="Make private").click()
+    await expect(page.locator("#toast")).to_contain_text("3 photos are private")
+    assert [photo["id"] for photo in await site.found("public=true")] == [unloaded]
+
+
+async def test_list_of_uploads_follows_its_photos(site: Site, page: Page) -> None:
+    await site.upload("a.jpg", batch=site.owner)
+    await site.open("uploads")
+    row = page.locator(f"a[href='#/uploads/{site.owner}']")
+    await expect(row).to_contain_text("1 photo")
+    await site.upload("b.jpg", batch=site.owner)
+    await expect(row).to_contain_text("2 photos")
 
 
 async def test_deletion_before_the_stream_begins_is_noticed(site: Site, page: Page) -> None:

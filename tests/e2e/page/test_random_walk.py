@@ -24,7 +24,7 @@ CAT = (SAMPLES / "cat-small.jpg").read_bytes()
 OWNERS = ("ada", "grace")
 SEARCHES = (
     "",
-    "order=oldest",
+    "public=false&order=oldest",
     "q=portfolio",
     "q=portfolio&order=oldest",
     "q=-portfolio",
@@ -44,7 +44,7 @@ CHANGES = (
 MAX_PHOTOS = 16  # the gallery has tiles only near the viewport
 PAGE_SIZE = 4  # so that lists have several pages
 STEPS_PER_ROUND = 10
-SETTLE_S = 60
+SETTLE_S = 30
 SCREEN = """() => {
   const ids = (selector) => [...document.querySelectorAll(selector)].map(({hash}) => hash.slice(9));
   const number = (selector) => parseInt(document.querySelector(selector)?.textContent ?? "0");
@@ -218,7 +218,7 @@ class Walk:
         await until(is_processed, interval_s=0.1)
         with suppress(AssertionError):  # the next line shows the difference
             await until(is_current, within_s=SETTLE_S, interval_s=0.1)
-        assert screen == expected, self.log
+        assert screen == expected, " ".join(self.log)
 
 
 @pytest.mark.parametrize(

@@ -1,6 +1,7 @@
 // The files of one cause: their uploaders, their names, and a list to copy when asking for them again.
 
-import { h, useLayoutEffect, useState } from "../../parts/preact.js";
+import { useReader } from "../../parts/hooks.js";
+import { h, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, copy, listed, toast } from "../../parts/ui.js";
 import { ownerText } from "../../service/owners.js";
@@ -52,7 +53,7 @@ function senders({ uploaders = [] }, { items, hasMore }) {
 /** Read up to *limit* dead letters of a cause, newest first. */
 async function readLetters(fingerprint, limit) {
   const { items, hasMore } = await readItems("/dead", { fingerprint }, limit);
-  return { items: items.filter((item) => item.photo_id), hasMore, limit };
+  return { items: items.filter((item) => item.photo_id), hasMore };
 }
 
 /** The list as text: the files of each sender below a name. */
@@ -65,16 +66,15 @@ function asText(items) {
 
 export function CauseFiles({ cause, isEvent, isOpen }) {
   const { fingerprint } = cause;
-  const [found, setFound] = useState(null);
-  useLayoutEffect(() => {
-    if (isOpen) read();
-  }, [isOpen, cause.count]);
+  const [limit, setLimit] = useState(SHOWN);
+  const [found] = useReader(readShown, [isOpen, limit, cause.count, cause.example]);
 
-  async function read(limit = found?.limit ?? SHOWN) {
+  async function readShown() {
     try {
-      setFound(await readLetters(fingerprint, limit));
+      return isOpen ? await readLetters(fingerprint, limit) : found;
     } catch (error) {
       toast(t("operations.notRead", { reason: error.message }));
+      return found;
     }
   }
 
@@ -108,7 +108,7 @@ export function CauseFiles({ cause, isEvent, isOpen }) {
       { class: "row" },
       hasMore &&
         left > 0 &&
-        button(t("operations.showMore", { n: Math.min(PAGE, left) }), { onClick: () => read(found.limit + PAGE) }),
+        button(t("operations.showMore", { n: Math.min(PAGE, left) }), { onClick: () => setLimit(limit + PAGE) }),
       !isEvent && cause.count > 1 && h("a", { href: gallery(cause) }, t("operations.allPhotos", { n: cause.count })),
       items.length > 0 && button(t("uploads.copyList"), { kind: "plain", onClick: copyAll }),
     ),

@@ -1,16 +1,19 @@
 // The list of the latest batches.
 
-import { useMount } from "../../parts/hooks.js";
+import { useMount, useReader } from "../../parts/hooks.js";
 import { h, useRef, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
 import { button, emptyView } from "../../parts/ui.js";
-import { fetchJson } from "../../service/api.js";
+import { onCounts } from "../../service/counts.js";
+import { readItems } from "../../service/pages.js";
 import { may } from "../../service/session.js";
 import { choose } from "../../uploads/choose.js";
 import { problemCounts, title } from "../../uploads/messages.js";
 import { records } from "../../uploads/records.js";
 import { UploadView } from "./upload.js";
+
+const PAGE = 50;
 
 /**
  * `#/uploads`, `#/uploads/latest` and `#/uploads/ID`.
@@ -21,24 +24,23 @@ export const UploadsView = ({ id }) =>
 
 function BatchList({ opensLatest }) {
   const root = useRef(null);
-  const [{ batches, cursor }, setList] = useState({ batches: null, cursor: null });
+  const [limit, setLimit] = useState(PAGE);
+  const [found, read] = useReader(readBatches, [limit]);
+  const { batches, hasMore } = found ?? {};
   const open = (id) => location.replace(`#/uploads/${id}`);
 
   useTitle(t("uploads.latest"));
-  useMount(() => {
-    const [latest] = records();
-    if (opensLatest && latest) open(latest.id);
-    else readMore();
-  });
+  useMount(() => onCounts(read));
 
-  async function readMore() {
-    const query = new URLSearchParams({ limit: "50", ...(cursor && { cursor }) });
-    // An earlier release has no such list, and some keys may not read it: then there are those of this browser.
-    const page = await fetchJson(`/batches?${query}`, { quiet: true }).catch(() => ({ items: [] }));
-    if (!root.current) return;
-    if (opensLatest && page.items.length) return open(page.items[0].id);
-    const more = withOwnRecords(page.items, !cursor && !page.next_cursor);
-    setList({ batches: [...(batches ?? []), ...more], cursor: page.next_cursor });
+  async function readBatches() {
+    const [own] = records();
+    if (opensLatest && own) return open(own.id);
+    // Some keys may not read this list: then there are the batches of this browser.
+    const page = await readItems("/batches", {}, limit).catch(() => null);
+    if (!page && found) return found;
+    const { items = [], hasMore = false } = page ?? {};
+    if (opensLatest && items.length && root.current) return open(items[0].id);
+    return { batches: withOwnRecords(items, !hasMore), hasMore };
   }
 
   const rows = batches?.map(row).filter(Boolean);
@@ -50,7 +52,7 @@ function BatchList({ opensLatest }) {
   return article(
     h("h1", {}, t("uploads.latest")),
     h("ul", {}, rows),
-    cursor && button(t("uploads.more"), { kind: "more", onClick: readMore }),
+    hasMore && button(t("uploads.more"), { kind: "more", onClick: () => setLimit(limit + PAGE) }),
   );
 }
 
@@ -77,7 +79,7 @@ function row({ id, at, photos, by, refused }) {
   ];
   return h(
     "li",
-    {},
+    { key: id },
     h(
       "a",
       { class: "way", href: `#/uploads/${encodeURIComponent(id)}` },
