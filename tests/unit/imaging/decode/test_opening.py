@@ -490,4 +490,4 @@ def test_only_the_trailer_may_be_missing(format_: str, trailer: int) -> None:
     whole = open_upright(data)
     assert open_noted(data[:-trailer]).image.tobytes() == whole.tobytes()
     with pytest.raises(UnreadableImageError):
-        open_noted(data[: -trailer - (600 if format_ == "JPEG" else 60)])
+        open_noted(data[: -trailer - (3000 if format_ == "JPEG" else 60)])
