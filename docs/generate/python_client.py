@@ -273,6 +273,7 @@ _METHODS = {
         "create_token": "POST /tokens",
         "create_share": "POST /shares",
         "close_share": "DELETE /shares/{id}",
+        "create_download_link": "POST /downloads",
         "set_owner": "PUT /owners/{owner}",
         "owner": "GET /owners/{owner}",
         "owners": "GET /owners",

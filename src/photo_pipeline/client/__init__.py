@@ -11,6 +11,7 @@ from photo_pipeline.client.errors import (
 from photo_pipeline.client.responses import (
     Decided,
     Deletion,
+    DownloadLink,
     Job,
     NewShare,
     Owner,
@@ -31,8 +32,8 @@ from photo_pipeline.domain.views.visitor import VisitorPhoto
 
 __all__ = [  # noqa: RUF022  # grouped: calls, results, errors
     "Client", "SyncClient", "sign_url", "verify_webhook",
-    "Decided", "Deletion", "Detection", "Job", "NewShare", "OutcomeEvent", "Owner", "Page",
-    "PhotoSummary", "ReportedPhoto", "ReviewItem", "StatusDocument", "Token", "Uploaded",
+    "Decided", "Deletion", "Detection", "DownloadLink", "Job", "NewShare", "OutcomeEvent", "Owner",
+    "Page", "PhotoSummary", "ReportedPhoto", "ReviewItem", "StatusDocument", "Token", "Uploaded",
     "UploadUrl", "VisitorPhoto",
     "BusyError", "InvalidWebhookError", "RefusedError", "UnexpectedAnswerError", "UnreachableError",
 ]  # fmt: skip

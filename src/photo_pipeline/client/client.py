@@ -35,6 +35,7 @@ from photo_pipeline.client.ignored import dropped_fields, warn_of_ignored
 from photo_pipeline.client.responses import (
     Decided,
     Deletion,
+    DownloadLink,
     Job,
     NewShare,
     Owner,
@@ -361,10 +362,7 @@ class Client:
         return await self._start_job("unhide", terms, confirm=confirm)
 
     async def _start_job(self, action: str, terms: Mapping[str, object], *, confirm: bool) -> Job:
-        values_by_term: dict[str, list[str]] = {}
-        for name, value in query_of(terms):
-            values_by_term.setdefault(name, []).append(value)
-        body = {"action": action, "photos": values_by_term}
+        body = {"action": action, "photos": _values_by_term(terms)}
         if confirm:
             body["state"] = "paused"
         job = await self.call("POST", "jobs", body=body)
@@ -484,6 +482,26 @@ class Client:
         ) as response:
             await raise_unless_status(response, HTTPStatus.NO_CONTENT)
 
+    async def create_download_link(
+        self,
+        share_id: str,
+        *,
+        ids: Iterable[Id] | None = None,
+        zip_name: str | None = None,
+        confirm: bool = False,
+        **terms: Unpack[Terms],
+    ) -> DownloadLink:
+        """Return a URL for a ZIP file with the rendition ``delivery`` of a share's photos.
+
+        Either *ids* or *terms* select the photos. Without both, it needs *confirm*, and selects
+        the whole share. The URL needs no key, and ends with the share.
+        """
+        photos = _values_by_term(terms)
+        if ids is not None:
+            photos["ids"] = [str(photo_id) for photo_id in ids]
+        body = {"share": share_id, "photos": photos, "all": confirm, "filename": zip_name}
+        return parse(DownloadLink, await self.call("POST", "downloads", body=body))
+
     async def set_owner(self, owner: Id, **settings: Unpack[OwnerSettings]) -> Owner:
         """Change the name, the logo or the quotas of *owner*, who need not exist yet."""
         body: dict[str, object] = {**settings}
@@ -565,6 +583,13 @@ def _with_owner_text(body: Mapping[str, object]) -> Mapping[str, object]:
     if body.get("owner") is None:
         return body
     return {**body, "owner": id_text(body["owner"])}
+
+
+def _values_by_term(terms: Mapping[str, object]) -> dict[str, list[str]]:
+    values: dict[str, list[str]] = {}
+    for name, value in query_of(terms):
+        values.setdefault(name, []).append(value)
+    return values
 
 
 def _without_none(**values: object) -> dict[str, object]:

@@ -76,6 +76,14 @@ class NewShare(TolerantModel, frozen=True):
     expires_at: datetime
 
 
+class DownloadLink(TolerantModel, frozen=True):
+    """A ``url`` for a ZIP file with this many ``photos``. Whoever has it can download them."""
+
+    url: str = Field(repr=False)
+    photos: int
+    expires_at: datetime
+
+
 class Owner(TolerantModel, frozen=True):
     """A user of the platform, with quotas and the ``photos`` and ``bytes`` in use."""
 

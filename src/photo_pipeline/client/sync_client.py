@@ -122,6 +122,7 @@ class SyncClient:
     create_token = _blocking(Client.create_token)
     create_share = _blocking(Client.create_share)
     close_share = _blocking(Client.close_share)
+    create_download_link = _blocking(Client.create_download_link)
     set_owner = _blocking(Client.set_owner)
     owner = _blocking(Client.owner)
     owners = _iterating(Client.owners)

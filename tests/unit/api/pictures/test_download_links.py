@@ -1,5 +1,6 @@
 """A download link needs no key, resumes, and has only what its share still shows."""
 
+import asyncio
 import io
 from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass, replace
@@ -12,6 +13,7 @@ from aiohttp import ClientPayloadError
 
 from photo_pipeline.api.access.end_users.owner_slots import Limit
 from photo_pipeline.api.endpoints.pictures import download_links
+from photo_pipeline.client import Client, RefusedError, SyncClient
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo.access import credentials
 from support.watermarked_site import WatermarkedSite, grey_photo, watermarked_site
@@ -107,6 +109,24 @@ async def test_link_needs_no_key_and_has_the_delivered_files(shoot: Shoot) -> No
         for name in ("Content-Length", "ETag", "Accept-Ranges", "Cache-Control"):
             assert head.headers[name] == headers[name]
     assert (await shoot.get(prepared["url"], If_None_Match=headers["ETag"]))[0] == 304
+
+
+async def test_both_python_clients_make_links(shoot: Shoot) -> None:
+    key = shoot.site.key
+    client = Client(key.url, key.secret)
+    share_id = shoot.share["id"]
+
+    picks = await client.create_download_link(share_id, ids=shoot.ids[:2], zip_name="picks.zip")
+    by_name = await client.create_download_link(share_id, filename="c.jpg")
+    with SyncClient(key.url, key.secret) as blocking:
+        whole = await asyncio.to_thread(blocking.create_download_link, share_id, confirm=True)
+
+    assert await shoot.names(picks.url) == NAMES[:2]
+    assert await shoot.names(by_name.url) == ["c.jpg"]
+    assert whole.photos == len(NAMES)
+    assert whole.url not in repr(whole)
+    with pytest.raises(RefusedError, match="no photo matches"):
+        await client.create_download_link(share_id, ids=[], confirm=True)
 
 
 async def test_only_the_secret_in_the_query_opens_it(shoot: Shoot) -> None:
