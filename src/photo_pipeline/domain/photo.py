@@ -587,9 +587,8 @@ class Photo(OriginalFile):
         if self.held or self._shows_unjudged_parts(name):
             return Access.HELD
         restriction = self.preset.restriction(name, stage)
-        if name == DELIVERY and self.delivery:  # it shows as much as the original
-            of_original = self.preset.restriction(ORIGINAL)
-            restriction = max(restriction, of_original, Restriction.REDIRECTED)
+        if name == DELIVERY and self.delivery:
+            restriction = max(restriction, self.preset.delivery_restriction)
         if restriction is Restriction.WITHHELD or self._ignores_edit(name) or self._ignores_palette:
             return Access.WITHHELD
         if restriction is Restriction.RESERVED:

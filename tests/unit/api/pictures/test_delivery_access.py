@@ -59,11 +59,13 @@ async def test_it_stores_its_checksum(site) -> None:
 async def test_it_is_withheld_with_the_clean_or_unblurred_pictures(site) -> None:
     proof_id = await site.publish(preset="proof")
     photo = await site.services.stores.photos.get(await site.publish(preset="plain"))
-    blurring = preset_with({"resize.delivery": True, "detect.blur_faces": ["1280"]})
+    blurring = {"resize.delivery": True, "detect.blur_faces": ["1280"]}
 
     assert await site.seen_by(site.key, f"/photos/{proof_id}/delivery") == 403
-    blurred = photo.model_copy(update={"preset": blurring})
-    assert blurred.access("delivery", "resize") is Access.WITHHELD
+    for unblurred in ("withheld", "signed"):
+        preset = preset_with(blurring | {"detect.unblurred": unblurred})
+        blurred = photo.model_copy(update={"preset": preset})
+        assert blurred.access("delivery", "resize") is Access.WITHHELD
 
 
 async def test_it_stays_restricted_until_a_preset_without_it_has_run(site) -> None:

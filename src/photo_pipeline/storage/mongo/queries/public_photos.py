@@ -12,7 +12,7 @@ from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.presets.preset import Serve
 from photo_pipeline.domain.presets.stored import REDIRECTED
 from photo_pipeline.domain.presets.visibility import UNWATERMARKED, WATERMARKED_AND_BLURRED
-from photo_pipeline.domain.stage import EDITED, WIDENED_PALETTE
+from photo_pipeline.domain.stage import DELIVERY, EDITED, WIDENED_PALETTE
 from photo_pipeline.storage.mongo.client import Document
 
 
@@ -25,8 +25,12 @@ def _list(path: str) -> Document:
 _UNRESTRICTED_STAGES: Final[Document] = {
     "$setDifference": [_list("$pipeline"), _list("$preset.withheld_stages")]
 }
+_IF_DELIVERY: Final[Document] = {  # the rule of ``Rendition.is_delivery``
+    "$cond": [{"$size": _list("$$stage.v.renditions.crc32")}, [DELIVERY], []]
+}
+_RESTRICTED_NAMES: Final[Document] = {"$concatArrays": [_list("$preset.withheld"), _IF_DELIVERY]}
 _UNRESTRICTED_NAMES: Final[Document] = {
-    "$setDifference": [_list("$$stage.v.renditions.name"), _list("$preset.withheld")]
+    "$setDifference": [_list("$$stage.v.renditions.name"), _RESTRICTED_NAMES]
 }
 
 # The next two expressions are the rule of ``inherited_by_name``.
