@@ -26,6 +26,7 @@ async def test_selection_downloads_as_zip_or_shows_the_error(browser: Browser) -
             assert files.testzip() is None
             assert files.namelist() == ["IMG_0000.jpg", "IMG_0001.jpg", "missing photos.txt"]
             assert b"IMG_0002.jpg: photo" in files.read("missing photos.txt")
+        await expect(page.get_by_text("The ZIP file lacks 1 photo.")).to_be_visible()
         assert seen.complaints == []  # the Content-Security-Policy allows it
 
         await page.keyboard.press("Escape")

@@ -82,7 +82,7 @@ FIELDS: Final[Mapping[str, str]] = {
     "IgnoredField": "field reason",
     "UploadTextsResult": "changed kept renditions_outdated ignored",
     "Deleted": "id status restorable_until job ignored",
-    "DownloadDocument": "url photos expires_at ambiguous_words",
+    "DownloadDocument": "url photos missing expires_at ambiguous_words",
     "CallerDocument": "name scopes owner fixed trash_s search_by_description",
 }
 """The visible fields of each model. Models are named by strings to avoid import cycles."""

@@ -42,6 +42,7 @@ from photo_pipeline.api.services.search.photo_choice import (
 from photo_pipeline.api.services.search.photo_query import ambiguous_words_field
 from photo_pipeline.api.services.search.visitor_search import require_public
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.pictures.on_demand import Size
 from photo_pipeline.domain.search.words import MAX_WORD_LENGTH
 from photo_pipeline.domain.shares import Share
 from photo_pipeline.domain.stage import DELIVERY, ORIGINAL
@@ -97,6 +98,12 @@ class DownloadDocument(BaseModel):
 
     url: str = Field(description="Where to get the ZIP file.")
     photos: int = Field(description="The number of selected photos.")
+    missing: int | None = Field(
+        None,
+        exclude_if=lambda missing: missing is None,
+        description="How many of them do not have the picture now. Not counted for an on-demand "
+        "size or a share.",
+    )
     expires_at: datetime = Field(description="When the URL expires.")
     ambiguous_words: list[str] = ambiguous_words_field()
 
@@ -126,6 +133,8 @@ async def _prepare(
     request: web.Request, body: PreparedDownloadBody, words: list[str]
 ) -> DownloadDocument:
     zip_file = await _checked_zip(request, body, words)
+    is_on_demand = Size.parse(body.picture) is not None  # counting would make every picture
+    missing = None if is_on_demand else await zip_file.count_missing()
     token, _ = make_token()
     download = Download(
         id=token,
@@ -139,6 +148,7 @@ async def _prepare(
     return DownloadDocument(
         url=request.app[PUBLIC_URL].http(f"/downloads/{token}"),
         photos=len(download.photos),
+        missing=missing,
         expires_at=download.expires_at,
         ambiguous_words=words,
     )

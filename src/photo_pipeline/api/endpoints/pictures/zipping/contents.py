@@ -87,17 +87,28 @@ class Zip:
     async def check(self) -> None:
         """Raise the error of the first photo if no photo has a picture."""
         first_error: errors.PhotoPipelineError | None = None
+        async for error in self._refusals():
+            if error is None:
+                return
+            first_error = first_error or error
+        if first_error:
+            raise first_error
+
+    async def count_missing(self) -> int:
+        """Count the photos without a picture, as far as their status documents show that."""
+        return sum([error is not None async for error in self._refusals()])
+
+    async def _refusals(self) -> AsyncIterator[errors.PhotoPipelineError | None]:
+        """Yield for each photo why it has no picture, or None if it has one."""
         async for photo_id, photo in documents(self.photos, self.photo_ids):
             try:
                 await self.find(_existing(photo_id, photo))
             except _FATAL_ERRORS:
                 raise
             except errors.PhotoPipelineError as error:
-                first_error = first_error or error
+                yield error
             else:
-                return
-        if first_error:
-            raise first_error
+                yield None
 
     async def stream(self) -> AsyncGenerator[bytes, None]:
         """Yield the bytes of the ZIP file. A caller that stops early must close the generator.
