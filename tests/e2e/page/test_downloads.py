@@ -18,6 +18,7 @@ async def test_selection_downloads_as_zip_or_shows_the_error(browser: Browser) -
         await expect(page.locator(".tile img").first).to_be_visible()
         await page.keyboard.press("Control+a")
         await page.keyboard.press("d")
+        await expect(page.get_by_role("dialog")).to_be_visible()
         async with page.expect_download() as saving:
             await page.keyboard.press("Enter")
         saved = await saving.value
@@ -32,5 +33,6 @@ async def test_selection_downloads_as_zip_or_shows_the_error(browser: Browser) -
         await page.keyboard.press("Escape")
         await page.get_by_role("checkbox", name="Select IMG_0002.jpg").check(force=True)
         await page.keyboard.press("d")
+        await expect(page.get_by_role("dialog")).to_be_visible()
         await page.keyboard.press("Enter")
         await expect(page.get_by_text("Could not download")).to_be_visible()

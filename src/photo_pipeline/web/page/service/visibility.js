@@ -6,7 +6,7 @@ import { presets } from "./presets.js";
 export const isSigned = (url) => url.includes("sig=");
 
 /** Whether a photo has failed before detection gave its verdict, so that it waits for nothing. */
-export const hasFailedUnchecked = ({ status, moderation }) => status === "failed" && moderation?.verdict === "pending";
+export const hasFailedUnchecked = (photo) => photo.status === "failed" && photo.moderation?.verdict === "pending";
 
 /**
  * The reason why visitors get no picture of a photo, as a key of the texts `visibility.reasons`; null if they get one.
