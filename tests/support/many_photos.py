@@ -1,9 +1,9 @@
 """Fill the database with very many status documents."""
 
 import random
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from datetime import UTC, datetime, timedelta
-from itertools import islice
+from itertools import chain, count, islice
 from typing import Any, cast
 
 import pymongo
@@ -64,11 +64,20 @@ def _kinds(at: datetime) -> Iterator[Mapping[str, Any]]:
             }
 
 
-async def fill(database: Database, many: int, *, rare: int, history: bool = True) -> Photo:
+async def fill(
+    database: Database,
+    many: int,
+    *,
+    rare: int,
+    history: bool = True,
+    fields_of: Callable[[int], Mapping[str, Any]] = lambda _: {},
+    interval: timedelta = INTERVAL,
+) -> Photo:
     """Store *many* photos that are done, and older ones: *rare* of every other kind.
 
     A query that scans the newest photos first must read all to find a rare one. Return one of those
     with the SAME checksum. Without *history*, the documents are smaller and are stored sooner.
+    *fields_of* returns further fields for each of the *many*, by its number.
     """
     # Test data may be lost: wait neither for a majority nor for the journal.
     collection = database["photos"].with_options(write_concern=WriteConcern(w=1))
@@ -79,8 +88,10 @@ async def fill(database: Database, many: int, *, rare: int, history: bool = True
     example["preset"] = photo.preset.document()
     now = datetime.now(UTC)
     kinds = [kind for kind in _kinds(now) for _ in range(rare)]
-    first = now - INTERVAL * (len(kinds) + many)
-    documents = _documents(example, kinds, many, first, chance)
+    first = now - interval * (len(kinds) + many)
+    own_fields = chain(kinds, map(fields_of, range(many)))
+    times = (first + interval * n for n in count())
+    documents = _documents(example, zip(times, own_fields, strict=False), many, chance)
     with pymongo.timeout(FILLED_WITHIN_S):
         while some := list(islice(documents, BATCH_SIZE)):
             await collection.insert_many(some, ordered=False)
@@ -117,16 +128,13 @@ def _with_history(photo: Photo) -> Photo:
 
 def _documents(
     example: Document,
-    kinds: Sequence[Mapping[str, Any]],
+    uploads: Iterable[tuple[datetime, Mapping[str, Any]]],
     many: int,
-    first: datetime,
     chance: random.Random,
 ) -> Iterator[Document]:
     usual = search_fields(example)["found_by"]
-    for n in range(len(kinds) + many):
-        at = first + INTERVAL * n
+    for n, (at, own) in enumerate(uploads):
         phash = f"{chance.getrandbits(64):016x}"
-        own = kinds[n] if n < len(kinds) else {}
         found = {
             "tags": chance.sample(TAGS, 3),
             "faces": chance.randrange(4),
