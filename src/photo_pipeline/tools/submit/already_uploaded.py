@@ -27,7 +27,8 @@ _NOT_HIDDEN_NOTICE: Final = (
 class UploadedPhotos:
     """Finds existing photos, and tracks which source each photo belongs to."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, has_named_folder: bool = False) -> None:
+        self._has_named_folder = has_named_folder  # by `--folder`
         self._sources: dict[str, bytes] = {}  # the hash of the source's name, by photo id
         self._can_search = True
         self.has_journal = False
@@ -66,9 +67,10 @@ class UploadedPhotos:
             notify(_NO_SEARCH_NOTICE)
 
         folder = plain_folder(identity.get("folder", ""))
-        # A folder from a list must match exactly. A folder derived from the path depends on the
-        # command's argument, so only its end must match. Without a folder, any folder matches.
-        is_explicit_folder = folder and not source.derived_folder
+        # A folder from a list or from `--folder` must match exactly. A folder derived from the path
+        # depends on the command's argument, so only its end must match. Without a folder, any
+        # folder matches.
+        is_explicit_folder = folder and (self._has_named_folder or not source.derived_folder)
         folders_match = is_same_name if is_explicit_folder else _may_be_same_folder
         matches = []
         for photo in photos:

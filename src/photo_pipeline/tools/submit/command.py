@@ -17,11 +17,17 @@ from rich.console import Console
 from photo_pipeline.client import UnreachableError
 from photo_pipeline.domain.owners import parse_owner
 from photo_pipeline.domain.pictures.edit import parse_point
+from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import SettingsError, reading_setting
 from photo_pipeline.running.lifecycle import SIGNAL_EXIT_BASE
 from photo_pipeline.text.user_input import split_list
 from photo_pipeline.tools.client.connection import shown_url
-from photo_pipeline.tools.client.console import print_message, standard_error, standard_output
+from photo_pipeline.tools.client.console import (
+    print_message,
+    printable,
+    standard_error,
+    standard_output,
+)
 from photo_pipeline.tools.submit.already_uploaded import UploadedPhotos
 from photo_pipeline.tools.submit.batch import CONCURRENCY, Watch, submit_each
 from photo_pipeline.tools.submit.journal import open_journal
@@ -32,6 +38,7 @@ from photo_pipeline.tools.submit.output.saved import open_save_folder
 from photo_pipeline.tools.submit.output.tally import Tally
 from photo_pipeline.tools.submit.privacy import PRIVATE
 from photo_pipeline.tools.submit.progress import Progress
+from photo_pipeline.tools.submit.replacing import Replacements
 from photo_pipeline.tools.submit.result import Ending, SubmitResult, result_object
 from photo_pipeline.tools.submit.sources.files import PhotoFiles
 from photo_pipeline.tools.submit.sources.lists import standard_input
@@ -54,6 +61,7 @@ async def submit(
     save: Path | None = None,
     journal: Path | None = None,
     again: bool = False,
+    replaces: bool = False,
     background: bool = False,
     as_json: bool = False,
     concurrency: int = CONCURRENCY,
@@ -67,8 +75,9 @@ async def submit(
 
     Send the form *fields* with every photo, and *headers* with every request. Save the renditions
     in the folder *save*, and record each photo in the *journal*. A file that was uploaded before
-    gets a new photo only with *again*. With *background*, the service processes the photos at low
-    priority, and the command ends when all are accepted.
+    gets a new photo only with *again*. With *replaces*, a changed file replaces the original of its
+    photo. With *background*, the service processes new photos at low priority, and the command ends
+    when all are accepted.
 
     Return the exit status: 0 if every photo is done, 1 if any is not, 2 if there is nothing to
     upload, 128 + signal if interrupted.
@@ -76,9 +85,16 @@ async def submit(
     out = standard_output()
     err = standard_error()
     service_url = shown_url(url)
+    fields = fields or {}
     with ExitStack() as stack:
         input_list = stack.enter_context(standard_input()) if listed else None
-        photos = PhotoFiles(paths, input_list, exclude, include_private=include_private)
+        photos = PhotoFiles(
+            paths,
+            input_list,
+            exclude,
+            include_private=include_private,
+            top_folder=fields.get("folder"),
+        )
         json_list = stack.enter_context(closing(JsonList())) if as_json else None
         results = _Results(json_list, photos.base, service_url)
         if not await asyncio.to_thread(_any_exists, photos):
@@ -86,21 +102,22 @@ async def submit(
             results.print(out)
             return NOTHING_TO_UPLOAD
 
-        _check_alt_text(fields or {}, photos)
-        uploaded_photos = UploadedPhotos()
+        _check_alt_text(fields, photos)
+        uploaded_photos = UploadedPhotos(has_named_folder="folder" in fields)
         save_folder = open_save_folder(save, photos, photos.base) if save else nullcontext()
         opened_journal = (
             open_journal(journal, uploaded_photos, service_url) if journal else nullcontext()
         )
         background_field = {"background": "true"} if background else {}
         options = SubmitOptions(
-            {**(fields or {}), **background_field},
+            {**fields, **background_field},
             save=stack.enter_context(save_folder),
             journal=stack.enter_context(opened_journal),
             uploaded_photos=uploaded_photos,
             key_salt=uuid4().hex if again else "",
             waits=not background,
             max_tries=BACKGROUND_TRIES if background else UPLOAD_TRIES,
+            replacements=Replacements() if replaces else None,
         )
 
         shows_total = err.is_terminal and photos.are_countable
@@ -202,6 +219,7 @@ def form_fields(
     metadata: str | None,
     alt_text: str | None = None,
     owner: str | None = None,
+    folder: str | None = None,
     private: bool = False,
 ) -> dict[str, str]:
     """Return the form fields of uploads; raise SettingsError if one has the wrong form."""
@@ -224,9 +242,18 @@ def form_fields(
     if owner is not None:
         with reading_setting("--owner"):  # refuses "", as from an unset shell variable
             fields["owner"] = parse_owner(owner)
+    if folder is not None:
+        fields["folder"] = _parse_folder(folder)
     if private:
         fields[PRIVATE] = "true"
     return fields
+
+
+def _parse_folder(text: str) -> str:
+    folder = plain_folder(printable(text))
+    if folder is None or len(folder) > MAX_FOLDER_LENGTH:
+        raise SettingsError(f"--folder: must be a name of 1 to {MAX_FOLDER_LENGTH} characters")
+    return folder
 
 
 def _check_alt_text(fields: Mapping[str, str], photos: PhotoFiles) -> None:

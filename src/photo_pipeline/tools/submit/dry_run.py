@@ -18,10 +18,13 @@ from photo_pipeline.domain.status import PhotoStatus
 from photo_pipeline.errors import MissingScopeError, SettingsError, UnknownPhotoError
 from photo_pipeline.tools.client import console
 from photo_pipeline.tools.client.connection import open_service, shown_url
+from photo_pipeline.tools.submit.already_uploaded import UploadedPhotos
 from photo_pipeline.tools.submit.batch import with_preset
 from photo_pipeline.tools.submit.command import NOTHING_TO_UPLOAD
 from photo_pipeline.tools.submit.journal import open_journal
 from photo_pipeline.tools.submit.privacy import hide, is_private
+from photo_pipeline.tools.submit.replacing import NotReplacedError, Replacements, require_same_shot
+from photo_pipeline.tools.submit.sources.fetching import LocalFile
 from photo_pipeline.tools.submit.sources.files import PhotoFiles
 from photo_pipeline.tools.submit.sources.lists import standard_input
 from photo_pipeline.tools.submit.sources.skipping import relative
@@ -50,6 +53,7 @@ async def dry_run(
     include_private: bool = False,
     journal: Path | None = None,
     again: bool = False,
+    replaces: bool = False,
     as_json: bool = False,
     headers: Mapping[str, str] | None = None,
 ) -> int:
@@ -57,14 +61,26 @@ async def dry_run(
 
     Return the exit status: 1 if a photo would fail, 2 if there is no photo, else 0.
     """
+    fields = fields or {}
+    options = SubmitOptions(
+        fields,
+        uploaded_photos=UploadedPhotos(has_named_folder="folder" in fields),
+        replacements=Replacements() if replaces else None,
+    )
     async with AsyncExitStack() as stack:
         input_list = stack.enter_context(standard_input()) if listed else None
-        photos = PhotoFiles(paths, input_list, exclude, include_private=include_private)
+        photos = PhotoFiles(
+            paths,
+            input_list,
+            exclude,
+            include_private=include_private,
+            top_folder=fields.get("folder"),
+        )
         lines = _Lines(console.standard_output().file, photos.base, as_json)
         earlier_imports = None
         if not again:
             try:
-                opening = _open_earlier_imports(url, headers, SubmitOptions(fields or {}), journal)
+                opening = _open_earlier_imports(url, headers, options, journal)
                 earlier_imports = await stack.enter_async_context(opening)
             except UnreachableError as error:
                 _notify(f"earlier imports are not checked: {error.message}")
@@ -127,6 +143,8 @@ class _EarlierImports:
             return await self._compare_journal_photo(source, photo_id)
         if not isinstance(source.location, Path):
             return Action.NEW, "not downloaded, so not compared"
+        if self.options.replacements:
+            return await self._compare_file(source, source.location, self.options.replacements)
         if photo_id := await self._find(source, source.location):
             return await self._compare_values(source, photo_id)
         return Action.NEW, ""
@@ -147,6 +165,19 @@ class _EarlierImports:
                 raise
             # The key may not read photos, so trust the journal.
         return await self._compare_values(source, photo_id)
+
+    async def _compare_file(
+        self, source: Source, path: Path, replacements: Replacements
+    ) -> tuple[Action, str]:
+        file = LocalFile(path, source.filename or path.name)
+        exported = self.options.exported_file(source, file, checksum(path))
+        photo = await replacements.find(self.service, exported)
+        if photo is None:
+            return Action.NEW, ""
+        if photo.sha256 == exported.sha256:
+            return await self._compare_values(source, photo.id)
+        await require_same_shot(photo, exported)
+        return Action.UPDATED, f"replaces the file of {photo.id}"
 
     async def _compare_values(self, source: Source, photo_id: str) -> tuple[Action, str]:
         journal = self.options.journal
@@ -196,7 +227,7 @@ async def _predict(source: Source, earlier: _EarlierImports | None) -> tuple[Act
         return await earlier.compare(source)
     except OSError as error:
         return Action.FAILED, error.strerror or str(error)
-    except RefusedError as error:
+    except (RefusedError, NotReplacedError) as error:
         return Action.FAILED, error.message
 
 

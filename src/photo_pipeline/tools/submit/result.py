@@ -30,7 +30,7 @@ class PhotoChange(StrEnum):
     """What a command has done to the photo of a file."""
 
     NEW = "new"
-    UPDATED = "updated"  #: uploaded by an earlier command; texts or metadata have changed
+    UPDATED = "updated"  #: uploaded by an earlier command; its file, texts or metadata have changed
     UNCHANGED = "unchanged"
 
 

@@ -40,6 +40,7 @@ from photo_pipeline.tools.submit.privacy import (
     is_private,
 )
 from photo_pipeline.tools.submit.progress import Phase, Progress, Report
+from photo_pipeline.tools.submit.replacing import ExportedFile, NotReplacedError, Replacements
 from photo_pipeline.tools.submit.result import Ending, SubmitResult, final_result
 from photo_pipeline.tools.submit.sources.fetching import Fetcher, FetchError, LocalFile
 from photo_pipeline.tools.submit.sources.source import Source
@@ -54,6 +55,12 @@ IDENTIFYING: Final = ("preset", "owner", "folder")
 
 _UNCHECKED_NOTICE: Final = "earlier uploads are not checked, because the key lacks the scope read"
 _SERVICE_ERRORS: Final = (RefusedError, UnexpectedAnswerError, UnreachableError)
+_ENDINGS: Final = {
+    UnexpectedAnswerError: Ending.REFUSED,
+    UnreachableError: Ending.UNREACHABLE,
+    NotReplacedError: Ending.FAILED,
+    FetchError: Ending.UNREADABLE,
+}
 _T = TypeVar("_T")
 
 
@@ -65,7 +72,7 @@ class SubmitOptions:
     ``uploaded_photos`` finds the photos of earlier commands. ``key_salt`` is random with
     ``--again``: it changes the idempotency keys, so that the uploads create new photos. With
     ``waits``, the command waits for the outcomes. The service groups the uploads under the id
-    ``batch``.
+    ``batch``. With ``replacements``, a changed file replaces the original of its photo.
     """
 
     fields: Mapping[str, str]
@@ -79,6 +86,7 @@ class SubmitOptions:
     max_tries: int = UPLOAD_TRIES
     batch: str = field(default_factory=lambda: uuid4().hex)
     private_uploads: PrivateUploads = field(default_factory=PrivateUploads)
+    replacements: Replacements | None = None
 
     def form(self, source: Source) -> dict[str, str]:
         """Return the form fields for *source*; its own fields override the common fields."""
@@ -96,6 +104,10 @@ class SubmitOptions:
         """
         privacy = {PRIVATE: "true"} if source.is_private else {}
         return {**self.form(source), **privacy}
+
+    def exported_file(self, source: Source, file: LocalFile, sha256: str) -> ExportedFile:
+        fields = {"preset": self.preset, **self.upload_form(source)}
+        return ExportedFile(source, file, sha256, fields)
 
     def identity(self, source: Source, form: Mapping[str, str]) -> dict[str, str]:
         """Return the fields of *form* that an existing photo must have to match *source*.
@@ -159,7 +171,8 @@ async def upload(
     if options.journal and result.error and not is_outage:
         # A failure's line replaces the line with the photo's id. Record it only if that id is
         # obsolete: the photo no longer exists, or the service has refused the changed file.
-        is_changed_file = result.status is Ending.REFUSED and not options.key_salt
+        keeps_earlier_photo = options.key_salt or options.replacements
+        is_changed_file = result.status is Ending.REFUSED and not keeps_earlier_photo
         if deleted_id or is_changed_file or not _has_photo(options.journal, source):
             options.journal.add_failure(source, result.error)
     return result
@@ -184,12 +197,9 @@ def _explain(error: Exception) -> _Failure:
     match error:
         case RefusedError():
             return _Failure(Ending.REFUSED, error.problem_code, error.message)
-        case UnexpectedAnswerError():
-            return _Failure(Ending.REFUSED, error.code, error.message)
-        case UnreachableError():
-            return _Failure(Ending.UNREACHABLE, error.code, error.message)
-        case FetchError():
-            return _Failure(Ending.UNREADABLE, error.code, error.message)
+        case UnexpectedAnswerError() | UnreachableError() | NotReplacedError() | FetchError():
+            ending = next(ending for kind, ending in _ENDINGS.items() if isinstance(error, kind))
+            return _Failure(ending, error.code, error.message)
         case OSError():
             return _Failure(Ending.UNREADABLE, "unreadable_file", error.strerror or str(error))
         case _:
@@ -208,13 +218,40 @@ async def _upload_file(
     # Take size and mtime before reading the bytes, in case the file changes meanwhile.
     size_and_mtime = file_state(file.path)
     sha256 = await asyncio.to_thread(checksum, file.path)
+    uploaded = None
+    if options.replacements:
+        exported = options.exported_file(source, file, sha256)
+        attempt = partial(options.replacements.send, service, exported, report)
+        uploaded, _ = await _with_retries(attempt, report, options.max_tries)
+    if uploaded is None:
+        uploaded = await _find_or_create(
+            service, source, file, sha256, options, report, deleted_id=deleted_id
+        )
+    if options.journal:
+        options.journal.add_photo(source, uploaded, sha256, size_and_mtime)
+    if options.save:
+        options.save.remember(source, uploaded.key, uploaded.id)
+    return uploaded
+
+
+async def _find_or_create(
+    service: Client,
+    source: Source,
+    file: LocalFile,
+    sha256: str,
+    options: SubmitOptions,
+    report: Report,
+    *,
+    deleted_id: str,
+) -> Uploaded:
+    """Return the photo that has the bytes of *file*, or else upload a new photo."""
     fields = options.upload_form(source)
     identity = options.identity(source, fields)
     names = file.name, *file.other_names
     notify = partial(_notify, report)
 
     async def find_or_send(key: str) -> Uploaded:
-        if not options.key_salt:  # with --again, earlier photos are ignored
+        if not (options.key_salt or options.replacements):  # --again and --replace need a new photo
             earlier_id = await options.uploaded_photos.find(
                 service, source, names, sha256, identity, notify, private=is_private(fields)
             )
@@ -238,10 +275,6 @@ async def _upload_file(
     options.private_uploads.observe(uploaded)
     for name, reason in uploaded.ignored:
         notify(f"the service ignored {name!r}: {reason}")
-    if options.journal:
-        options.journal.add_photo(source, uploaded, sha256, size_and_mtime)
-    if options.save:
-        options.save.remember(source, key, uploaded.id)
     return replace(uploaded, seconds=seconds)
 
 

@@ -58,11 +58,13 @@ class PhotoFiles(Iterable[Source]):
         exclude: Iterable[str] = (),
         *,
         include_private: bool = False,
+        top_folder: str | None = None,
     ) -> None:
         """Look for photos at *locations*, and in the list *listed*, a copy of standard input.
 
         Skip the files and folders that match a pattern in *exclude*. Skip photos that are not
-        public on Flickr, except with *include_private*.
+        public on Flickr, except with *include_private*. *top_folder* replaces the name of each
+        given folder in the field ``folder``.
         """
         with reading_setting("s3://…"):
             self._given = [
@@ -71,6 +73,7 @@ class PhotoFiles(Iterable[Source]):
         self._listed = listed
         self._exclude = Patterns(exclude)
         self._include_private = include_private
+        self._top_folder = top_folder
         paths = [path for path in self._given if isinstance(path, Path)]
         folders = [_absolute(path if _is_folder(path) else path.parent) for path in paths]
         self.base = Path(os.path.commonpath(folders or [Path.cwd()]))
@@ -95,7 +98,13 @@ class PhotoFiles(Iterable[Source]):
         """
         self.skipped = Skipped(self.base, on_skip)
         search = _Search(
-            self._given, self.base, self._exclude, self.skipped, texts, self._include_private
+            self._given,
+            self.base,
+            self._exclude,
+            self.skipped,
+            texts,
+            self._include_private,
+            self._top_folder,
         )
         photos = chain.from_iterable(map(search.photos_at, self._given))
         if self._listed is not None:
@@ -135,6 +144,7 @@ class _Search:
     skipped: Skipped
     texts: bool
     include_private: bool
+    top_folder: str | None
 
     def photos_at(self, location: Path | str) -> Iterator[Source]:
         if isinstance(location, str):
@@ -146,7 +156,7 @@ class _Search:
                 self.skipped.add(skipping.EXCLUDED, location)
                 return iter(())
             saved = {file for folder in start.parents for file in saved_files(folder)}
-            return self._below(_Subfolder(location, start.name, saved))
+            return self._below(_Subfolder(location, self.top_folder or start.name, saved))
         if location.suffix.lower() in LISTS:
             return self.named(read_list(location, location.parent, str(location)))
         return self.named([Source(location)])
@@ -219,6 +229,9 @@ class _Search:
             for folder in walk_bucket(open_source_bucket(url), url, self._skips_folder):
                 has_files = has_files or bool(folder.files)
                 folder_name = folder.prefix.removeprefix(parent_prefix).strip("/")
+                if self.top_folder:
+                    subfolder = folder.prefix.removeprefix(url.folder)
+                    folder_name = f"{self.top_folder}/{subfolder.strip('/')}".strip("/")
                 fields = {"folder": folder_name} if folder_name else {}
                 sidecars = Sidecars(folder, lambda: self._flickr_folders)
                 for name in folder.files:
