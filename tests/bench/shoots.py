@@ -1,13 +1,14 @@
 """Measure the pages and the exact searches of a shoot, in a large library.
 
-Run ``python tests/bench/shoots.py FOLDER``. MongoDB keeps its data in that folder, so only the first
-run fills the library. Each request alternates with a list of as many of the newest photos, and no
-item is cached. The cost is the CPU time of MongoDB and of this process, which has the API and a
-client that does not parse the response.
+Run ``python tests/bench/shoots.py FOLDER``. MongoDB keeps its data in that folder, so only the
+first run fills the library. Each request alternates with a list of as many of the newest photos,
+and no item is cached. The cost is the CPU time of MongoDB and of this process, which has the API
+and a client that does not parse the response.
 """
 
 import argparse
 import asyncio
+import logging
 import statistics
 import sys
 import time
@@ -20,6 +21,7 @@ from random import Random
 from typing import Any, Final
 
 import aiohttp
+import structlog
 from aiohttp.test_utils import TestServer
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
@@ -176,5 +178,6 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("folder", type=Path)
     parser.add_argument("--photos", type=int, default=200_000)
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))
     arguments = parser.parse_args()
     asyncio.run(main(arguments.folder, arguments.photos))

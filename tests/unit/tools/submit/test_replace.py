@@ -104,7 +104,7 @@ async def studio(
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
     async with TestServer(api_over(world, access=access, plans=plans)) as server:
         url = str(server.make_url(""))
-        async with Client(url, key=OPERATOR) as client:
+        async with Client(url, OPERATOR) as client:
             yield Studio(tmp_path / "export", world, url, client, capsys)
 
 

@@ -108,6 +108,19 @@ async def test_typed_key_is_decoded_or_else_taken_literally(
     assert [*fake.sums.values()] == checksums([key])
 
 
+@pytest.mark.parametrize(
+    ("url", "folders"),
+    [("s3://old/export", {"Smith", "Smith/b"}), ("s3://old", {"Smith/export", "Smith/export/b"})],
+)
+async def test_named_folder_replaces_the_prefix(
+    bucket: FakeBucket, url: str, folders: set[str]
+) -> None:
+    bucket.keys = ["export/a.jpg", "export/b/c.jpg"]
+    async with serving(Fake()) as fake:
+        assert await submit([url], url=fake.url, fields={"folder": "Smith"}) == 0
+    assert {fields["folder"] for fields in fake.fields.values()} == folders
+
+
 async def test_missing_unusual_key_is_reported(
     bucket: FakeBucket, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -97,8 +97,8 @@ INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel(
         ["owner", *_LATEST_TAKEN], name="by_owner_taken", partialFilterExpression=_with("owner")
     ),
-    IndexModel(
-        ["owner", "folder", "taken_at", "_id"],
+    IndexModel(  # also covers the sort of a folder by upload time
+        ["owner", "folder", "taken_at", "_id", SHORT_SORT_KEY],
         name="folder_by_taken",
         partialFilterExpression=_IN_OWNERS_FOLDER,
     ),

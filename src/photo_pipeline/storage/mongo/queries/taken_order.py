@@ -6,7 +6,7 @@ not part of ``taken_at``, because clients and earlier releases rely on its forma
 A TakenKey is a position in this order.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 from typing import Final
@@ -16,7 +16,7 @@ from pymongo import ASCENDING, DESCENDING
 from photo_pipeline.domain.search.taken_order import AFTER_PERIOD, FIRST_ID, LAST_ID, TakenKey
 from photo_pipeline.domain.texts.fields import EMBEDDED, SUBSECOND, TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
-from photo_pipeline.storage.mongo.queries.changing_photos import find_photos
+from photo_pipeline.storage.mongo.queries.changing_photos import find_photos, index_for_changes
 
 MAX_BURST: Final = 128  # More photos of one second, such as scans, stay in the order of their ids.
 
@@ -75,7 +75,8 @@ async def page_by_taken(
     """Return at most *limit* matching documents that follow the position *after*, up to *until*."""
     if fields:  # the projection must not exclude EMBEDDED, which has the fractions of a second
         fields = {name: shown for name, shown in fields.items() if name != EMBEDDED}
-    search = _TakenSearch(photos, matching, direction, fields)
+    changes_index = await index_for_changes(photos, matching)
+    search = _TakenSearch(photos, matching, direction, fields, changes_index)
     page: list[Document] = []
     with mongo_errors():
         if after:  # if the previous page ended within a burst, finish that burst first
@@ -83,12 +84,14 @@ async def page_by_taken(
             if burst:
                 page = _following(after.id, burst)
                 after = direction.after(after.taken_at)
-        rest = await search.read(after, until, limit - len(page))
+        free_slots = limit - len(page)
+        rest = await search.read(after, until, free_slots)
+        is_cut_off = until is not None or len(rest) == free_slots
         for taken_at, group in groupby(rest, lambda document: document.get(TAKEN_AT) or ""):
             tied = list(group)
             # The first and the last second may have more photos outside of this page.
             is_first = after is not None and taken_at == after.taken_at
-            is_last = tied[-1] is rest[-1]
+            is_last = is_cut_off and tied[-1] is rest[-1]
             burst = await search.sorted_burst(taken_at, tied, may_have_more=is_first or is_last)
             page += burst or tied
     return page[:limit]
@@ -102,6 +105,7 @@ class _TakenSearch:
     matching: Document
     direction: TakenDirection
     fields: Document | None
+    changes_index: Sequence[tuple[str, int]]
 
     async def read(
         self, start: TakenKey | None, end: TakenKey | None, count: int
@@ -110,7 +114,12 @@ class _TakenSearch:
         for query, order in taken_ranges(self.matching, self.direction, start, end):
             if (free_slots := count - len(documents)) > 0:
                 documents += await find_photos(
-                    self.photos, query, self.fields, sort=order, limit=free_slots
+                    self.photos,
+                    query,
+                    self.fields,
+                    sort=order,
+                    limit=free_slots,
+                    changes_index=self.changes_index,
                 )
         return documents
 

@@ -11,10 +11,10 @@ index is ordered by SHORT_SORT_KEY, a short form of the sort key.
 from collections.abc import Mapping
 from typing import Any, Final
 
-from pymongo import DESCENDING
+from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import OperationFailure
 
-from photo_pipeline.storage.mongo.client import Database, Document, find_one, mongo_errors
+from photo_pipeline.storage.mongo.client import Database, Document, find_all, find_one, mongo_errors
 from photo_pipeline.storage.mongo.photo_changes import short_sort_key
 from photo_pipeline.storage.mongo.queries.changing_photos import find_photos, index_for_changes
 from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS, LATE_PHOTOS, SHORT_SORT_KEY
@@ -23,6 +23,8 @@ from photo_pipeline.storage.mongo.queries.sharding import for_counting
 _ID: Final = "_id"
 _LISTED: Final = "listed_as"
 _IS_SET: Final[Document] = {"$gt": ""}  # matches any id, but no missing field
+_BY_ID: Final = [(_ID, ASCENDING)]
+_MAX_FOLDER_STEP: Final = 5000  # the ids of a folder in one query
 
 
 def sort_key_of(document: Mapping[str, Any]) -> str:
@@ -65,6 +67,8 @@ class UploadOrder:
         direction: int = DESCENDING,
     ) -> list[Document]:
         """Return at most *limit* documents whose sort keys are within *bounds*, in order."""
+        if "folder" in matching:  # the query of a share
+            return await self._page_of_folder(matching, bounds, limit, fields, direction)
         index = await index_for_changes(self._collection, matching)
 
         async def read(field: str, query: Document, within: Document) -> list[Document]:
@@ -92,6 +96,40 @@ class UploadOrder:
         newest_first = direction == DESCENDING
         merged = sorted([*direct_page, *other_page], key=sort_key_of, reverse=newest_first)
         return merged[:limit]
+
+    async def _page_of_folder(
+        self,
+        matching: Document,
+        bounds: Document,
+        limit: int,
+        fields: Document | None,
+        direction: int,
+    ) -> list[Document]:
+        """Return a page of one owner's folder, which no index has in this order.
+
+        One query would read and sort all documents of the folder. So sort only its index keys, and
+        then read the first documents. Neither index has the status, so no photo moves in them.
+        """
+        in_folder = {"owner": matching["owner"], "folder": matching["folder"]}
+        order = [(SHORT_SORT_KEY, direction)]
+        following = "$lt" if direction == DESCENDING else "$gt"
+        remaining = shortened(bounds)
+        step = limit
+        page: list[Document] = []
+        while len(page) < limit:
+            query = {**in_folder, SHORT_SORT_KEY: remaining} if remaining else in_folder
+            keys = await find_all(
+                self._collection, query, [_ID, SHORT_SORT_KEY], sort=order, limit=step
+            )
+            candidates = {**matching, _ID: {"$in": [key[_ID] for key in keys]}}
+            page += await find_all(
+                self._collection, candidates, fields, sort=order, limit=limit, hint=_BY_ID
+            )
+            if len(keys) < step:
+                break
+            remaining = {**remaining, following: keys[-1][SHORT_SORT_KEY]}
+            step = min(4 * step, _MAX_FOLDER_STEP)
+        return page[:limit]
 
     @staticmethod
     def queries(matching: Document, bounds: Document) -> list[tuple[Document, str]]:
