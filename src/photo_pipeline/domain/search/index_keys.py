@@ -12,6 +12,7 @@ from collections.abc import Iterator, Mapping
 from hashlib import sha256
 from typing import Any, Final
 
+from photo_pipeline.domain.presets.stored import renditions_to_blur
 from photo_pipeline.domain.search.folding import fold
 from photo_pipeline.domain.search.words import index_words
 from photo_pipeline.domain.texts.fields import RATING, SEARCHED_DETAILS, SEPARATOR
@@ -20,12 +21,12 @@ from photo_pipeline.text.direction import LTR_MARK, MARKED_NUMBER
 SOURCES: Final = (
     *("filename", "folder", "preset", "headline", "caption", "keywords"),
     *("alt_text", "metadata", "found", "batch"),
-    *("title", "creator", "details", RATING),
+    *("title", "creator", "details", RATING, "edit"),
 )
 """Fields of a status document. Stored documents rely on their order: only append."""
 
 PRESET: Final = "preset"
-WORD_SOURCES: Final = frozenset(SOURCES) - {PRESET, "batch", RATING}
+WORD_SOURCES: Final = frozenset(SOURCES) - {PRESET, "batch", RATING, "edit"}
 UNCHANGED_SOURCES: Final = frozenset({PRESET, "batch"})
 """The keys of these sources are the same in all releases."""
 _SOURCE_BY_PREFIX: Final = {
@@ -43,6 +44,9 @@ KEYS_VERSION: Final = "!96"
 """The first key of each source that has keys. Decrement it whenever the keys of a photo change.
 
 It sorts before all other keys, so a list that begins with a greater key is outdated."""
+
+HIDDEN_NAME: Final = "?"
+"""The key of covered and blurred photos, whose file names guests do not see."""
 
 MAX_KEYS: Final = 200
 """Limits the words of a source. Exact values are unlimited, so that jobs miss no photos."""
@@ -67,6 +71,8 @@ def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str
     limit = MAX_KEYWORD_KEYS if source in _WITH_KEYWORDS else MAX_KEYS
     keys = list(dict.fromkeys(_exact_keys(source, value)))
     keys += index_words(_searched_text(source, value), None if unlimited else limit)
+    if _hides_name(source, value):
+        keys.append(HIDDEN_NAME)
     if source == "found":
         keys += map(picture_key, index_words(value.get("text", ""), None))
     return [KEYS_VERSION, *keys] if keys else [""]
@@ -94,6 +100,12 @@ def _exact_keys(source: str, value: Any) -> Iterator[str]:
             yield from map(creator_key, names)
         case "rating":
             yield rating_key(value)
+
+
+def _hides_name(source: str, value: Any) -> bool:
+    if source == PRESET:
+        return bool(renditions_to_blur(value.get("stages", {})))
+    return source == "edit" and bool(value.get("cover"))
 
 
 def _searched_text(source: str, value: Any) -> str:

@@ -100,7 +100,7 @@ async def studio(
     monkeypatch.setattr(following, "MIN_WAIT_S", 0.02)
     stages = {**STAGES, "first": replace(STAGES["first"], transform=_unless_damaged)}
     world = World(stages=stages, mongodb=True)
-    plans = Plans(make_presets({"default": {}, "web": {}}, stages), tuple(stages))
+    plans = Plans(make_presets({"default": {}, "web": {}}, stages), stages)
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
     async with TestServer(api_over(world, access=access, plans=plans)) as server:
         url = str(server.make_url(""))

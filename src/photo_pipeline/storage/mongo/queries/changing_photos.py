@@ -48,7 +48,7 @@ async def find_photos(
     The fields of *sort* must have one direction, and be among *fields*. Several calls for the
     same owners can share a *changes_index* from ``index_for_changes``.
     """
-    if _has_one_status(query):  # a photo with a new status no longer matches
+    if not _photos_can_move(query):
         return await find_all(photos, query, fields, sort=sort, limit=limit)
     index = changes_index or await index_for_changes(photos, query)
     size = limit
@@ -70,17 +70,19 @@ async def find_photos(
 
 async def index_for_changes(photos: Collection, query: Document) -> _Sort:
     """Return the index in which ``find_photos`` looks for the photos that change meanwhile."""
-    if _has_one_status(query):  # it does not look, so save the counts
+    if not _photos_can_move(query):  # it does not look, so save the counts
         return BY_CHANGE
     return await smaller_index(photos, query, utc_now() - _LONGEST_WRITE) or BY_CHANGE
 
 
-def _has_one_status(query: Document) -> bool:
+def _photos_can_move(query: Document) -> bool:
     match query:
-        case {"status": {"$in": [_]}}:
-            return True
-        case _:
+        case {"status": {"$in": [_]}}:  # a photo with a new status no longer matches
             return False
+        case {"owner": str(), "folder": str()}:  # the indexes of a folder lack the status
+            return False
+        case _:
+            return True
 
 
 def _up_to(last: Document, sort: _Sort) -> Document:

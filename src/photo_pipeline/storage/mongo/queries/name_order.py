@@ -4,20 +4,23 @@ The position of a photo would reveal a name that guests must not see. So such ph
 id, together with those that the migration has not given a sort key yet.
 """
 
-from functools import partial
 from typing import Final
 
 from pymongo import ASCENDING
 
+from photo_pipeline.domain.search.index_keys import HIDDEN_NAME
 from photo_pipeline.domain.search.name_order import NamePosition
-from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
-from photo_pipeline.storage.mongo.queries.changing_photos import find_photos, index_for_changes
-from photo_pipeline.storage.mongo.queries.photo_indexes import NAME_KEY
+from photo_pipeline.storage.mongo.client import Collection, Document, find_all
+from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS, NAME_KEY
 from photo_pipeline.storage.mongo.queries.visitor_texts import SHOWS_FILENAME
 
 _BY_ID: Final = [("_id", ASCENDING)]
 _BY_NAME: Final = [(NAME_KEY, ASCENDING), *_BY_ID]
 _IS_NAMED: Final[Document] = {NAME_KEY: {"$gt": ""}, **SHOWS_FILENAME}
+_IS_NAMELESS: Final[Document] = {
+    "$nor": [_IS_NAMED],
+    "$or": [{KEYS: HIDDEN_NAME}, {NAME_KEY: None}],  # the same photos, but indexes serve this
+}
 
 
 async def page_by_name(
@@ -29,16 +32,13 @@ async def page_by_name(
 ) -> list[Document]:
     """Return the first *limit* matching documents that follow the position *after*."""
     page: list[Document] = []
-    nameless = {**matching, "$and": [*matching.get("$and", ()), {"$nor": [_IS_NAMED]}]}
-    index = await index_for_changes(photos, matching)
-    find = partial(find_photos, photos, fields=fields, changes_index=index)
-    with mongo_errors():
-        if after and not after.key:
-            nameless["_id"] = {"$gt": after.id}
-        else:
-            page = await find(_named(matching, after), sort=_BY_NAME, limit=limit)
-        if (free_slots := limit - len(page)) > 0:
-            page += await find(nameless, sort=_BY_ID, limit=free_slots)
+    nameless = {**matching, "$and": [*matching.get("$and", ()), _IS_NAMELESS]}
+    if after and not after.key:
+        nameless["_id"] = {"$gt": after.id}
+    else:
+        page = await find_all(photos, _named(matching, after), fields, sort=_BY_NAME, limit=limit)
+    if (free_slots := limit - len(page)) > 0:
+        page += await find_all(photos, nameless, fields, sort=_BY_ID, limit=free_slots)
     return page
 
 
