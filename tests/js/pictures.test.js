@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { linkWarnings, pictureName, pictureNames, pictureOf, usualPicture } from "#page/sharing/pictures.js";
+import { linkNotes, linkWarnings, pictureName, pictureNames, pictureOf, usualPicture } from "#page/sharing/pictures.js";
 import { NOW } from "./environment.js";
 
 /** A photo with these renditions; a "!" after a name marks a reserved one. */
@@ -47,4 +47,14 @@ test("warnings count reserved links, and name the earliest expiry", () => {
   const [reserved, expiry] = linkWarnings([signed(3, true), signed(1, true), signed(2, false)]);
   assert.match(reserved, /^2 links/);
   assert.match(expiry, /Today, 13:00/);
+});
+
+test("notes say of each kind of link what it shows and who can open it", () => {
+  const notes = (picture, owner = { public: true }) => linkNotes([[owner, picture]]).join(" ");
+  assert.match(notes({ name: "640-watermarked", url: "/a" }), /with a watermark\. Anyone can open/);
+  assert.match(notes({ name: "640", url: "/a" }), /without a watermark\. Anyone can open/);
+  assert.match(notes({ name: "640", url: "/a", reserved: true }), /^1 link is not signed, so visitors get[^.]*\.$/);
+  assert.match(notes({ name: "640", url: "/a" }, { public: false }), /^1 link does not work[^.]*\.$/);
+  const watermarked = { renditions: [{ name: "640", reserved: true }, { name: "640-watermarked" }] };
+  assert.match(notes({ url: "/w320" }, watermarked), /with a watermark/);
 });

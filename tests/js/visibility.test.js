@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { List } from "#page/service/lists.js";
 import { merge } from "#page/service/photos.js";
 import { readPresets } from "#page/service/presets.js";
-import { isPublicOnceReady, presetEffects, whyNotPublic } from "#page/service/visibility.js";
+import { isPublicOnceReady, mayBeCached, presetEffects, whyNotPublic } from "#page/service/visibility.js";
 import { linkWarnings } from "#page/sharing/pictures.js";
 
 const PRESETS = [
@@ -94,4 +94,12 @@ test("a photo from a list of public photos gets its reserved renditions later, a
   merge(item(id));
   merge(item(id, { renditions: all }));
   assert.equal(merge(item(id)).renditions.length, 2);
+});
+
+test("only a gate keeps browsers from reusing a picture", () => {
+  const moderations = [null, { gate: "off", verdict: "rejected" }, { gate: "hold", verdict: "passed" }];
+  assert.deepEqual(
+    moderations.map((moderation) => mayBeCached({ moderation })),
+    [true, true, false],
+  );
 });

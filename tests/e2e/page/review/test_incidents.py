@@ -683,3 +683,20 @@ async def test_only_a_full_erasure_removes_who_has_deleted(desk: Desk, page: Pag
     await erase_and_open(desk.api)
     await expect(notice).to_contain_text("cannot be restored.All photos")
     await desk.check_view()
+
+
+@pytest.mark.parametrize("verdict", ["approve", "reject"])
+async def test_undo_of_a_decision_on_an_appeal_keeps_the_rejection(
+    desk: Desk, page: Page, verdict: str
+) -> None:
+    name = f"appealed-{verdict}.jpg"
+    photo_id = await desk.upload(name)
+    await desk.api.decide(photo_id, "reject", statement=STATEMENT)
+    await desk.report(photo_id, kind="appeal")
+    await desk.api.decide(photo_id, verdict, statement="After the appeal")
+    await desk.open(f"review/decisions?id={photo_id}")
+    await desk.button(f"Undo the decision on {name}").click()
+    await expect(desk.toast).to_contain_text("earlier rejection")
+    photo = await desk.status(photo_id)
+    assert (photo["public"], photo["report_count"]) == (False, 1)
+    assert photo["moderation"]["statement"] == STATEMENT

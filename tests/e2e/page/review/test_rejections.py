@@ -127,7 +127,7 @@ async def test_undo_gives_each_selected_photo_its_earlier_state(site: Site, page
     for verdict in ("undecided", "reject"):
         await site.decide(overruled, verdict)
     await page.keyboard.press("Control+z")
-    await expect(page.locator("#toast")).to_contain_text("1 rejection could not be undone")
+    await expect(page.locator("#toast")).to_contain_text("1 decision could not be undone")
     assert await site.states(*ids) == ["served", "approved", "review", *["rejected"] * 3]
 
 

@@ -3,7 +3,7 @@
 from pathlib import Path
 
 import pytest
-from playwright.async_api import Page, expect
+from playwright.async_api import Page, Route, expect
 
 from support.browser import Seen
 from support.upload_service import UploadService
@@ -16,6 +16,18 @@ KEPT = """new Promise((resolve) => {
       ({target}) => resolve(target.result.filter(({file}) => file).map(({name}) => name));
   };
 })"""
+OPENING_MS = 3200
+SLOW_DATABASE = f"""Object.defineProperty(IDBOpenDBRequest.prototype, 'onsuccess', {{
+  set(listener) {{
+    this.addEventListener('success', (event) => {{
+      const {{target}} = event;
+      const delay = window.hasOpened ? 0 : {OPENING_MS};
+      window.hasOpened = true;
+      setTimeout(() => listener({{target}}), delay);
+    }});
+  }},
+}})"""
+STALL_MS = 31_000
 NO_DATABASE = "IDBFactory.prototype.open = () => { throw new Error('refused'); }"
 
 
@@ -111,3 +123,51 @@ async def test_new_tab_resumes_the_uploads_of_a_closed_one(
     await other.reload()
     await _arrived(service, 8)
     assert sorted(service.uploads.values()) == _names(files[:8])
+
+
+async def test_reload_loses_nothing_if_indexeddb_opens_slowly(
+    service: UploadService, page: Page, files: list[Path]
+) -> None:
+    page.on("dialog", lambda dialog: dialog.accept())
+    await page.clock.install()
+    await page.add_init_script(SLOW_DATABASE)
+    service.accepting = 5
+    await page.goto(service.url)
+    await _choose(page, files[:12])
+    await page.clock.fast_forward(OPENING_MS)
+    await _arrived(service, 5)
+
+    async def kept() -> bool:
+        return len(await page.evaluate(KEPT)) == 7
+
+    await until(kept)
+    await page.reload()
+    service.accepting = 12
+    await _arrived(service, 12)
+    assert sorted(service.uploads.values()) == _names(files[:12])
+
+
+async def test_stalled_uploads_say_so_and_are_sent_again(
+    service: UploadService, page: Page, files: list[Path]
+) -> None:
+    hung: list[Route] = []
+    is_broken = True
+
+    async def hang(route: Route) -> None:
+        if is_broken:
+            hung.append(route)
+        else:
+            await route.fallback()
+
+    await page.clock.install()
+    await page.route("**/upload/", hang)
+    await page.goto(service.url)
+    await _choose(page, files[:3])
+    await until(lambda: len(hung) == 3)
+    await page.clock.fast_forward(STALL_MS)
+    await until(lambda: len(hung) == 6)
+    await expect(page.locator(".dock")).to_contain_text("Waiting for connection")
+
+    is_broken = False
+    await page.clock.fast_forward(2 * STALL_MS)
+    await _arrived(service, 3)

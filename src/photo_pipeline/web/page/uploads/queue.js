@@ -164,6 +164,9 @@ async function send(upload) {
     request.addEventListener("abort", () => {
       upload.stalls += 1;
     });
+    request.addEventListener("load", () => {
+      photo.cut = false;
+    });
   };
   const onProgress = (sent, total) => {
     photo.sending = sent / total;
@@ -174,7 +177,7 @@ async function send(upload) {
     upload.offset = offset;
   };
   photo.pause = undefined;
-  photo.cut = false;
+  if (!upload.stalls) photo.cut = false; // after a stall, only a response shows that the connection works
   const request = await (file.size < MIN_RESUMABLE_BYTES
     ? sendForm(file, key, fields, { onRequest, onProgress })
     : sendResumably(file, key, fields, { onRequest, onResume, onProgress }));
