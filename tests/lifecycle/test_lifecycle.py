@@ -488,6 +488,8 @@ def test_only_an_approval_or_a_dismissal_ends_a_hold(life):
     life.reject(number=0, blocklist=False)
     life.report(number=0, kind="appeal", hold=False)
     life.undo(number=0)
+    assert (len(life.pick(0).reports), life.pick(0).verdict) == (2, "rejected")
+    life.undo(number=0)
     assert (len(life.pick(0).reports), life.pick(0).public) == (3, False)
     life.dismiss(number=0)
     assert life.pick(0).public
