@@ -56,7 +56,7 @@ class EventType(StrEnum):
     PHOTO_REPORTED = "photo.reported"  #: A report or an appeal has opened a review.
     PHOTO_APPROVED = "photo.approved"  #: A moderator approved the photo.
     PHOTO_REJECTED = "photo.rejected"  #: A moderator rejected the photo.
-    PHOTO_UNDECIDED = "photo.undecided"  #: A moderator withdrew the decision.
+    PHOTO_UNDECIDED = "photo.undecided"  #: An undo has left the photo without a decision.
     PHOTO_DISMISSED = "photo.dismissed"  #: A moderator closed the reports without a decision.
     PHOTO_EDITED = "photo.edited"  #: A text, the folder, `metadata` or the owner changed.
     PHOTO_HIDDEN = "photo.hidden"  #: `private` became true.
