@@ -156,9 +156,10 @@ def archive(*terms: _Terms, missing: Flag = False, url: Url = None, json: Json =
 
 
 def read_metadata(*terms: _Terms, url: Url = None, json: Json = False) -> int:
-    """Fill in the date taken, title, creator, camera and exposure of stored photos.
+    """Fill in the date taken, title, creator, rating, camera and exposure of stored photos.
 
-    The job reads the originals again. It makes no renditions and publishes no outcomes.
+    The job reads the originals again, and also corrects their keywords. It makes no renditions and
+    publishes no outcomes.
     """
     from photo_pipeline.tools.client.jobs import run_job
 

@@ -2,8 +2,8 @@
 
 module           releases      what it does
 clean_renditions up to 0.11.0  restricts the clean renditions of photos with a site's own watermark
-read_metadata    up to 0.5.0   reads the exposure from stored originals; up to 0.2.0 also the texts
-search_keys      up to 0.2.0   adds missing search keys, and corrects outdated keys
+read_metadata    up to 0.11.0  reads rating and keyword paths; for older ones, exposure and texts
+search_keys      up to 0.11.0  renews outdated or missing search keys, and the sort key of the name
 signing_secret   up to 0.11.0  copies the signing secret of a data folder into the database
 tombstones       up to 0.2.0   removes the texts and vectors that these releases' deletions leave
 """

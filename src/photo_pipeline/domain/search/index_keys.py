@@ -100,6 +100,8 @@ def _exact_keys(source: str, value: Any) -> Iterator[str]:
             yield from map(creator_key, names)
         case "rating":
             yield rating_key(value)
+        case _:
+            pass
 
 
 def _hides_name(source: str, value: Any) -> bool:

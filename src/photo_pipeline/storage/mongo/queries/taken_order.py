@@ -135,8 +135,10 @@ class _TakenSearch:
             return []
         photo_count = len(tied)
         if may_have_more:
-            scope = {name: self.matching[name] for name in _BEFORE_TIME if name in self.matching}
-            same_second = {**scope, TAKEN_AT: taken_at}
+            scope: Document = {
+                name: self.matching[name] for name in _BEFORE_TIME if name in self.matching
+            }
+            same_second: Document = {**scope, TAKEN_AT: taken_at}
             ids = await self.photos.find(same_second, ["_id"], limit=MAX_BURST + 1).to_list()
             photo_count = len(ids)
         if photo_count > MAX_BURST:
