@@ -6,7 +6,7 @@ returns no colour profile: wide-gamut and HDR photos would get wrong colours.
 
 import ctypes
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from importlib import import_module
 from typing import IO, Any, Final, cast
 
@@ -17,6 +17,8 @@ from PIL import ExifTags, Image
 from photo_pipeline.errors import UnsupportedFormatError
 from photo_pipeline.imaging.containers.blocks import BrokenContainerError
 from photo_pipeline.imaging.containers.jpeg_xl import has_gain_map
+from photo_pipeline.imaging.decode.colour_spaces import icc_profiles
+from photo_pipeline.imaging.decode.readers.profiles import add_profile
 from photo_pipeline.imaging.decode.readers.whole_frames import WholeFrames
 
 # The extension module links to libjxl, so the library's functions are found through it.
@@ -62,6 +64,9 @@ class JpegXl(WholeFrames):
             call("GetICCProfileSize", PIXEL_PROFILE, ctypes.byref(length))
             profile = ctypes.create_string_buffer(length.value)
             call("GetColorAsICCProfile", PIXEL_PROFILE, profile, length)
+            encoding = Fields()
+            with suppress(BrokenContainerError):  # a file with an ICC profile has no encoding
+                call("GetColorAsEncodedProfile", PIXEL_PROFILE, encoding)
         if profile.raw[COLOUR_SPACE_AT] == b"CMYK":
             raise UnsupportedFormatError("JPEG XL in CMYK is not supported.")
         self._size = info[WIDTH], info[HEIGHT]
@@ -69,6 +74,9 @@ class JpegXl(WholeFrames):
         self._mode = colours + ("A" if info[ALPHA_BITS] else "")
         self.bit_depth = 16 if info[BITS] > 8 else 8  # noqa: PLR2004  # libjxl scales the values
         self.info["icc_profile"] = profile.raw
+        transfer = encoding[TRANSFER]
+        if colours == "L" and transfer in icc_profiles.HDR:  # a grey profile has no tag ``cicp``
+            add_profile(self, icc_profiles.profile_from_cicp(icc_profiles.SRGB, transfer))
         self.getexif()[ExifTags.Base.Orientation] = info[ORIENTATION]
         self.info["has_more"] = info[IS_ANIMATED] or info[HAS_PREVIEW] or has_gain_map(self._data)
 
