@@ -88,6 +88,16 @@ def test_linear_light_has_no_bands(write, mode: str) -> None:
     assert opened.notes == ()
 
 
+def test_sideways_tiff_is_turned() -> None:
+    values = scaled(np.dstack([LIGHT] * 3))
+    data = bytes(imagecodecs.tiff_encode(values, iccprofile=LINEAR_PROFILE))
+    # imagecodecs writes no orientation, so that replaces a tag which has its default value.
+    planar_configuration = struct.pack("<HHIH", 284, 3, 1, 1)
+    orientation = struct.pack("<HHIH", 274, 3, 1, 6)
+    shown = np.asarray(open_noted(data.replace(planar_configuration, orientation)).image, int)
+    assert np.abs(shown[..., 0] - np.rot90(LEVELS, -1)).max() <= 1
+
+
 @pytest.mark.parametrize(
     "profile",
     [

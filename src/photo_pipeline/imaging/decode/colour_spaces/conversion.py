@@ -115,7 +115,9 @@ def find_conversion(source: ImageFile, gamut: Gamut) -> ColourConversion | None:
 
     A profile that consists of lookup tables is also left to ``to_gamut``.
     """
-    profile = source.info.get("icc_profile") or b""
+    profile = source.info.get("icc_profile")
+    if not profile:
+        return None
     transfer = hdr_transfer(profile)
     is_hdr = transfer is not None and source.mode != "CMYK"
     is_deep_colour = is_deep(source) and changes_colours(profile, colour_mode(source), gamut)
