@@ -5,6 +5,7 @@ import struct
 from collections.abc import AsyncIterator, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 from unittest.mock import patch
 
@@ -19,6 +20,9 @@ from photo_pipeline.api.uploading import acceptance
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pictures.decoding import DecoderVersion
+from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
+from photo_pipeline.domain.pictures.size_sources import sources
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.runs.new_photo import new_photo
@@ -26,11 +30,13 @@ from photo_pipeline.domain.stage import ORIGINAL, WIDENED_PALETTE, Output, Param
 from photo_pipeline.imaging.decode.narrow_palette import with_wide_palette
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.stages import detect, resize
+from photo_pipeline.storage.blobs import size_key
 from photo_pipeline.worker.execution.stage_runner import with_slot
 from released.pictures import grey_tiff_with_alpha_plane, turned_files
+from support import size_service
 from support.api import SETTINGS, Client, api_over
 from support.pictures import save
-from support.pipeline import World
+from support.pipeline import World, make_photo
 
 PAPER = (250, 200, 100)
 
@@ -201,6 +207,25 @@ async def test_only_a_stored_file_stays_sideways(site: Site) -> None:
     await site.world.run()
     async for _ in site.change_in_every_way():
         assert open_upright(site.rendition).size == (32, 21)
+
+
+async def test_size_from_a_stored_original_keeps_the_cover_in_place() -> None:
+    picture = Image.new("RGB", (640, 400), "blue")
+    picture.paste("red", (0, 0, 300, 400))
+    file = save(picture, "JPEG", exif=Image.open(io.BytesIO(SIDEWAYS)).info["exif"])
+    service = size_service.Service()
+    old_photo = partial(make_photo, decoder_version=DecoderVersion.FIRST)
+    with patch.object(size_service, "make_photo", old_photo):
+        photo = await service.upload(file, PhotoEdit(cover=[(0, 0, 0.5, 1)]), sizes=[340])
+    size = sized_picture(photo, Size(320), "webp")
+    assert next(sources(size)).keys[ORIGINAL] == photo.original
+
+    await service.sizes.make(size_service.message(size))
+
+    image = open_upright(service.world.blobs.data[size_key(size)])
+    _, max_red = image.getchannel("R").getextrema()
+    assert image.size == (320, 200)
+    assert max_red < 160  # the cover is grey
 
 
 async def test_colours_that_detection_has_not_seen_are_withheld(site: Site) -> None:
