@@ -6,10 +6,11 @@ import re
 import shutil
 from collections.abc import AsyncIterator
 from pathlib import Path
+from zipfile import ZipFile
 
 import jinja2
 import pytest
-from PIL import Image
+from PIL import ExifTags, Image
 from playwright.async_api import Page, Route, expect
 
 from photo_pipeline.client import Client, RefusedError
@@ -299,7 +300,22 @@ async def test_responsive_images(reader: Reader, page: Page, tmp_path: Path) -> 
 
 
 async def test_photographers(reader: Reader, page: Page, tmp_path: Path) -> None:
-    await reader.follow(PAGES["docs/guides/photographers.md"])
+    guide = PAGES["docs/guides/photographers.md"]
+    before_closing, _, _ = guide.partition("The link needs no key.")
+    await reader.follow(before_closing)
+    await page.goto((tmp_path / "proofs.html").as_uri(), timeout=DEADLINE_S * 1000)
+    proofs = "[...document.images].map((image) => [image.alt, image.naturalWidth > 0])"
+    assert await page.evaluate(proofs) == [[f"Smith-{number}.jpg", True] for number in (1, 2, 10)]
+    with ZipFile(tmp_path / "wedding.zip") as files:
+        assert sorted(files.namelist()) == ["Smith-1.jpg", "Smith-2.jpg"]
+        delivered = Image.open(files.open("Smith-2.jpg"))
+        assert delivered.tobytes() == Image.open(tmp_path / "export/Smith-2.jpg").tobytes()
+        assert ExifTags.IFD.GPSInfo not in delivered.getexif()
+    (replaced,) = (await reader.get("/photos?filename=Smith-10.jpg"))["items"]
+    assert (replaced["width"], replaced["private"]) == (512, True)
+
+    await reader.follow(guide.removeprefix(before_closing))
+    assert (await reader.get("/presets"))["max_upload_bytes"] == 300 * 2**20
     assert size(tmp_path / "clean.jpg") == (3840, 2160)
     assert "PHOTO_OWNER_MAX_PER_DAY=5000" in (tmp_path / "data/site/settings.env").read_text()
     photo = await reader.get(f"/status/{reader.variables['ID']}")
