@@ -17,7 +17,7 @@ from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts
 from photo_pipeline.imaging.containers.jpeg_copy import copy_picture
 from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.imaging.decode.opening import Opened, displayed_size, open_noted
-from photo_pipeline.imaging.decode.orientation import orientation
+from photo_pipeline.imaging.decode.orientation import UPRIGHT, orientation
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.encode import encode
 from photo_pipeline.imaging.metadata.file_metadata import save_options
@@ -75,7 +75,8 @@ def _copy(original: bytes, upload: Upload, parameters: ResizeParameters) -> Pict
 def _metadata_carrier(original: bytes, fields: Mapping[str, str]) -> bytes:
     """Return a JPEG of one pixel with *fields*, and the profile and orientation of *original*."""
     header = reopened(original)  # it also has the profile that a camera only names in its EXIF
-    options = save_options("jpeg", fields, orientation(header))
+    turn = orientation(header)
+    options = save_options("jpeg", fields, None if turn == UPRIGHT else turn)
     out = io.BytesIO()
     Image.new("L", (1, 1)).save(out, "JPEG", icc_profile=header.info.get("icc_profile"), **options)
     return out.getvalue()

@@ -19,7 +19,6 @@ from photo_pipeline.imaging.containers.tiff import (
     OFFSET_BYTES,
     is_reduced,
 )
-from photo_pipeline.imaging.decode.orientation import UPRIGHT
 from photo_pipeline.imaging.metadata.iptc import flag_edited, read_digest
 from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
 from photo_pipeline.imaging.metadata.xmp import LISTS
@@ -283,7 +282,7 @@ def _text(type_: int, value: Any) -> str:
     return "/".join(map(str, numbers))
 
 
-def make_exif(fields: Mapping[str, str], orientation: int = UPRIGHT) -> bytes:
+def make_exif(fields: Mapping[str, str], orientation: int | None = None) -> bytes:
     """Return a TIFF structure with *fields*, or b"" if EXIF has no tag for any of them.
 
     Equal fields give equal bytes. Texts are UTF-8, as the Metadata Working Group advises.
@@ -294,7 +293,7 @@ def make_exif(fields: Mapping[str, str], orientation: int = UPRIGHT) -> bytes:
         if value := _packed(type_, fields.get(field, "")):
             directory = main if tag in IN_IFD0 else exif_ifd
             directory[tag] = type_, value
-    if orientation != UPRIGHT:
+    if orientation is not None:
         main[Base.Orientation] = SHORT, struct.pack("<H", orientation)
     if not exif_ifd:
         return HEAD + _directory(main, len(HEAD)) if main else b""

@@ -19,7 +19,6 @@ from photo_pipeline.imaging.containers.blocks import Block, BlockKind, tolerant
 from photo_pipeline.imaging.containers.isobmff import heif_blocks, jp2_blocks
 from photo_pipeline.imaging.containers.jpeg import jpeg_blocks
 from photo_pipeline.imaging.containers.jpeg_xl import jxl_blocks
-from photo_pipeline.imaging.decode.orientation import UPRIGHT
 from photo_pipeline.imaging.metadata.camera_defaults import has_grok_signature, is_camera_default
 from photo_pipeline.imaging.metadata.exif import exif_items, make_exif
 from photo_pipeline.imaging.metadata.iptc import iptc_items, resource_blocks
@@ -222,7 +221,7 @@ def block_items(block: Block, nesting: int = 0) -> Iterator[tuple[BlockKind, Ite
 
 
 def save_options(
-    format_: str, fields: Mapping[str, str], orientation: int = UPRIGHT
+    format_: str, fields: Mapping[str, str], orientation: int | None = None
 ) -> dict[str, Any]:
     """Return the options with which Pillow's ``save`` writes *fields* and no other metadata.
 
