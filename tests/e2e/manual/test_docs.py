@@ -306,6 +306,11 @@ async def test_photographers(reader: Reader, page: Page, tmp_path: Path) -> None
     await page.goto((tmp_path / "proofs.html").as_uri(), timeout=DEADLINE_S * 1000)
     proofs = "[...document.images].map((image) => [image.alt, image.naturalWidth > 0])"
     assert await page.evaluate(proofs) == [[f"Smith-{number}.jpg", True] for number in (1, 2, 10)]
+    async with page.expect_download(timeout=DEADLINE_S * 1000) as started:
+        await page.evaluate("(url) => { location.href = url; }", reader.variables["LINK"])
+    download = await started.value
+    assert download.suggested_filename == "Smith wedding.zip"
+    assert (await download.path()).read_bytes() == (tmp_path / "wedding.zip").read_bytes()
     with ZipFile(tmp_path / "wedding.zip") as files:
         assert sorted(files.namelist()) == ["Smith-1.jpg", "Smith-2.jpg"]
         delivered = Image.open(files.open("Smith-2.jpg"))

@@ -54,7 +54,7 @@ WITHOUT_KEY = {
     *("GET /", "GET /page/{version}/{file:.+}", "GET /healthz", "GET /readyz"),
     *("GET /docs", "GET /docs/{asset}", "GET /openapi.json", "GET /asyncapi.json"),
     *("GET /session", "POST /session", "DELETE /session", "OPTIONS /tus/"),
-    *("POST /uploads/{id}", "GET /photos/{id}/{rendition}"),
+    *("POST /uploads/{id}", "GET /photos/{id}/{rendition}", "GET /downloads/{id}/zip"),
 }
 """Add a new route to one of these three only if it shows a visitor's key nothing internal."""
 REFUSED_TERMS = {
