@@ -141,6 +141,7 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
         listed(by_taken=True, after_taken=TakenKey(SCANNED)),
     ),
     "by date taken, undated": ("page", listed(by_taken=True, after_taken=TakenKey(""))),
+    "by date taken, earliest first": ("page", listed(by_taken=True, oldest_first=True)),
     "by date taken, counted": (
         "counts.selected",
         lambda _: (Selection(statuses=NOT_DELETED, **OWN_DAYS),),

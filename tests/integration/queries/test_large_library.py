@@ -53,9 +53,8 @@ async def stored(
 ) -> AsyncIterator[Library]:
     space = new_space(servers, tmp_path_factory.mktemp("large"))
     async with open_database(space.environment["PHOTO_MONGO_URL"]) as database:
-        with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(many_photos, "INTERVAL", timedelta(minutes=10))
-            rare = await many_photos.fill(database, MANY, rare=2, history=False)
+        interval = timedelta(minutes=10)
+        rare = await many_photos.fill(database, MANY, rare=2, history=False, interval=interval)
         await _make_some_direct_uploads(database)
         photos = MongoPhotos(database)
         await photos.ensure_indexes()
@@ -125,11 +124,13 @@ async def _examined(database: Database, client: Client, url: str) -> tuple[Any, 
         (f"/photos?{FEW_HITS}&limit=3", CANDIDATES),
         (f"/photos?{FEW_HITS}&order=oldest", CANDIDATES),
         (f"/photos?{FEW_HITS}&order=taken&limit=4", MANY // 10),
+        (f"/photos?{FEW_HITS}&order=taken_asc&limit=4", MANY // 10),
         (f"/photos?{FEW_HITS}&q=jpg", MANY // 10),
         (f"/photos?{FEW_HITS}&q=jpg&order=oldest", MANY // 10),
         (f'/photos?{FEW_HITS}&q=-"1"', CANDIDATES),
         (f"/photos?{FEW_HITS}&taken_from=2010", CANDIDATES),
         ("/photos?owner=owner-3&color=red&order=taken", CANDIDATES),
+        ("/photos?owner=owner-3&color=red&order=taken_asc", CANDIDATES),
         ("/photos?owner=owner-3&color=red,green", CANDIDATES),
         (f"/days?{FEW_HITS}", CANDIDATES),
         (f"/days?{FEW_HITS}&by=taken", CANDIDATES),
@@ -181,7 +182,9 @@ async def test_full_last_page_has_no_cursor(
     assert (len(page["items"]), page["next_cursor"]) == (1, None)
 
 
-@pytest.mark.parametrize("more", ["", "&order=oldest", "&order=taken", "&q=jpg"])
+@pytest.mark.parametrize(
+    "more", ["", "&order=oldest", "&order=taken", "&order=taken_asc", "&q=jpg"]
+)
 @pytest.mark.usefixtures("no_recent_changes")
 async def test_partial_search_without_a_hit_stops_with_a_cursor(
     more: str, stored: Library, large: Client, monkeypatch: pytest.MonkeyPatch

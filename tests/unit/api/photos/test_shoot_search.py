@@ -94,6 +94,7 @@ async def test_share_has_each_order_within_its_folder(world: World, operator: Ca
     assert await listed(guest, "order=filename") == ["a", "B-2", "b-2", "b-10", "c"]
     assert await listed(guest, "order=oldest") == list(times)
     assert await listed(guest, "order=newest") == list(reversed(times))
+    assert await listed(guest, "order=newest&taken_to=2026-06-20T10:42") == ["c", "b-10"]
     assert await listed(guest, "order=filename&taken_to=2026-06-20T10:42") == ["b-10", "c"]
     assert await listed(guest, "order=filename&to=2001-01-01") == []
     assert await listed(guest, "filename=B-2&filename=C") == ["c", "b-2", "B-2"]

@@ -14,6 +14,7 @@ from typing import Any, Final
 from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import OperationFailure
 
+from photo_pipeline.domain.search.taken_order import FIRST_ID
 from photo_pipeline.storage.mongo.client import Database, Document, find_all, find_one, mongo_errors
 from photo_pipeline.storage.mongo.photo_changes import short_sort_key
 from photo_pipeline.storage.mongo.queries.changing_photos import find_photos, index_for_changes
@@ -113,11 +114,11 @@ class UploadOrder:
         in_folder = {"owner": matching["owner"], "folder": matching["folder"]}
         order = [(SHORT_SORT_KEY, direction)]
         following = "$lt" if direction == DESCENDING else "$gt"
-        remaining = shortened(bounds)
+        remaining = shortened({"$gte": FIRST_ID, **bounds})  # omits photos without a sort key
         step = limit
         page: list[Document] = []
         while len(page) < limit:
-            query = {**in_folder, SHORT_SORT_KEY: remaining} if remaining else in_folder
+            query = {**in_folder, SHORT_SORT_KEY: remaining}
             keys = await find_all(
                 self._collection, query, [_ID, SHORT_SORT_KEY], sort=order, limit=step
             )
