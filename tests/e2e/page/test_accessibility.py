@@ -52,7 +52,7 @@ async def _fill(fleet: Fleet, api: RoleProcess, folder: Path) -> list[View]:
     job = {"action": "reprocess", "photos": {"preset": "default"}, "state": "paused"}
     async with fleet.http.post(f"{api.url}/jobs", json=job) as response:
         assert response.ok
-    verdict = {"verdict": "reject", "by": "ada", "reason": "advertising"}
+    verdict = {"verdict": "reject", "by": "ada", "reason": "advertising", "known": "spam"}
     async with fleet.http.post(f"{api.url}/review/{rejected}", json=verdict) as response:
         assert response.ok
     return [
@@ -64,11 +64,12 @@ async def _fill(fleet: Fleet, api: RoleProcess, folder: Path) -> list[View]:
         View(f"photos/{held}", "Awaiting review"),
         View("photos/unknown", "Photo not found"),
         View("uploads", "Latest uploads"),
-        View("uploads/order-7", "1 failed"),
+        View("uploads/order-7", "1 file could not be used"),
         View("operations", "Jobs"),
         View("review", "Why it is held"),
         View("review/several", "looks harmless"),
         View("review/decisions", "Decisions"),
+        View("review/blocklist", "Blocklist", shows=".log li"),
         View("photos", "Today"),
         View("photos", "Keyboard shortcuts", "?", DIALOG),
         View("photos", "Today", "Escape x Shift+ArrowRight", "[type=checkbox]:checked"),

@@ -24,6 +24,7 @@ from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until
 
 FAST_RETRIES = {"PHOTO_RETRY_DELAYS_S": "0.1"}
+NO_WORKERS = "No worker is running for Resize, Watermark and Detect."
 
 
 async def test_failure_group_gets_a_dry_run_and_a_replay(
@@ -385,7 +386,7 @@ async def test_problems_of_other_processes_are_named(
     await asyncio.gather(
         fleet.start("notify"), full.terminate(), workers.terminate(), search.terminate()
     )
-    await expect(headline).to_have_text("All is well.", timeout=DEADLINE_MS)
+    await expect(headline).to_have_text(NO_WORKERS, timeout=DEADLINE_MS)
 
 
 async def test_missing_reconcile_and_search_are_named(
@@ -400,14 +401,19 @@ async def test_missing_reconcile_and_search_are_named(
     await page.get_by_role("link", name="Operations").click()
     headline = page.locator(".operations h1")
     await expect(headline).to_have_text(
-        "No “reconcile” process is ready. No “search” process is ready.", timeout=DEADLINE_MS
+        f"No “reconcile” process is ready. No “search” process is ready. {NO_WORKERS}",
+        timeout=DEADLINE_MS,
     )
-    await expect(page.get_by_text("photo-pipeline --role reconcile,search")).to_be_visible()
+    await expect(
+        page.get_by_text("--role resize,watermark,detect,reconcile,search")
+    ).to_be_visible()
     before_start = await run_command("check", "--role", "monitor", environment=environment)
     assert "no process with this role" not in before_start.output
 
     await fleet.start("reconcile")
-    await expect(headline).to_have_text("No “search” process is ready.", timeout=DEADLINE_MS)
+    await expect(headline).to_have_text(
+        f"No “search” process is ready. {NO_WORKERS}", timeout=DEADLINE_MS
+    )
 
     async def check_names_search() -> bool:  # a report of the start-up may still hide it
         ended = await run_command("check", "--role", "monitor", environment=environment)

@@ -137,9 +137,9 @@ export function headline(queues, failed) {
     retries(stages),
     retrying > 0 && t("operations.eventsRetrying", { n: retrying }),
   ].filter(Boolean);
-  if (urgent.length) return [...urgent, ...problems].join(" ");
   const idle = withoutWorker(queues);
-  if (idle.length) return [...problems, t("operations.noWorker", names(idle))].join(" ");
+  if (idle.length) return [...urgent, ...problems, t("operations.noWorker", names(idle))].join(" ");
+  if (urgent.length) return [...urgent, ...problems].join(" ");
   const moves = countWaiting(queues) + sum(stages, ({ running }) => running) > 0;
   if (!problems.length) return t(moves ? "operations.moving" : "operations.well");
   return [...problems, t(moves ? "operations.restMoves" : "operations.restIsWell")].join(" ");
