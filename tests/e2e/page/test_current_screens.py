@@ -213,6 +213,18 @@ async def test_tab_follows_a_session_that_an_application_has_begun(site: Site, p
     await expect(page.get_by_role("heading", name="Drop photos anywhere")).to_be_visible()
 
 
+async def test_next_user_is_not_offered_to_undo_a_deletion(site: Site, page: Page) -> None:
+    await site.open("photos")
+    waiting = "[{job: '1', ids: [], n: 300, until: Date.now() + 3600e3}]"
+    await page.evaluate(f"localStorage.deletions = JSON.stringify({waiting})")
+    await page.reload()
+    await expect(page.get_by_text("300 photos deleted.")).to_be_visible()
+    owner = await site.operator.token(site.owner)
+    await sign_in(page, owner.url, owner.secret)
+    await expect(page.get_by_role("heading", name="Drop photos anywhere")).to_be_visible()
+    await expect(page.get_by_text("300 photos deleted.")).to_be_hidden()
+
+
 async def test_decision_says_that_its_toast_has_undone_it(site: Site, page: Page) -> None:
     await site.upload("a.jpg")
     await site.search()

@@ -13,6 +13,7 @@ import { showDeletions } from "./parts/undo.js";
 import { guardUnsavedWork } from "./parts/unsaved-work.js";
 import { onKeyNeeded } from "./service/api.js";
 import { alarmCount, counts, followCounts, onCounts } from "./service/counts.js";
+import { loadStoredDeletions } from "./service/deletion.js";
 import { listOf } from "./service/lists.js";
 import { readPresets } from "./service/presets.js";
 import { checkUser, followUser, isOutdated, may, notice, readSession, tokenOwner } from "./service/session.js";
@@ -167,6 +168,7 @@ async function start() {
   onStream("connected", showConnected);
   followUser();
   await readFirst();
+  loadStoredDeletions();
   document.getElementById("advice").append(notice());
   if (may("read")) connect();
   if (view.name !== "sign-in") route(); // the user may be typing the key already

@@ -192,7 +192,8 @@ async function follow(deletion) {
 }
 
 /** Apply the deletions and undos of other tabs, and of this one before a reload. */
-function loadStored() {
+export function loadStoredDeletions() {
+  if (!may("operate")) return; // they are an earlier user's
   for (const stored of remembered(STORED, [])) {
     const known = deletions.find(({ job }) => job === stored.job);
     if (!known && !stored.undone) {
@@ -210,8 +211,7 @@ function loadStored() {
   emit("changed");
 }
 
-addEventListener("storage", ({ key }) => key === STORED && loadStored());
-loadStored();
+addEventListener("storage", ({ key }) => key === STORED && loadStoredDeletions());
 
 /** Undo no longer covers photos that were restored in another way, for example in the trash. */
 listen((changed) => {
