@@ -1,43 +1,30 @@
 """Measure the pages and the exact searches of a shoot, in a large library.
 
 Run ``python tests/bench/shoots.py FOLDER``. MongoDB keeps its data in that folder, so only the
-first run fills the library. Each request alternates with a list of as many of the newest photos,
-and no item is cached. The cost is the CPU time of MongoDB and of this process, which has the API
-and a client that does not parse the response.
+first run fills the library. ``list_meter.py`` measures the requests.
 """
 
 import argparse
 import asyncio
 import logging
-import statistics
 import sys
-import time
-from collections.abc import AsyncIterator, Mapping
-from contextlib import asynccontextmanager
-from dataclasses import dataclass, replace
+from collections.abc import Mapping
+from dataclasses import replace
 from datetime import datetime, timedelta
 from pathlib import Path
 from random import Random
 from typing import Any, Final
 
-import aiohttp
 import structlog
-from aiohttp.test_utils import TestServer
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from bench.processes import cpu_ms
-from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
-from photo_pipeline.api.access.control import AccessControl
-from photo_pipeline.storage.mongo.access.credentials import MongoShares
-from photo_pipeline.storage.mongo.client import Database, open_database
+from bench.list_meter import Meter, serving
+from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
-from support.api import api_over
-from support.fakes.stores import FakeSessions
 from support.many_photos import fill
-from support.owners import KEYS, OPERATOR, Caller
-from support.pipeline import World
+from support.owners import Caller
 
 SHOOT_SIZE: Final = 200
 OWNERS: Final = 20  # all use the same names for their folders
@@ -51,7 +38,6 @@ BIBS: Final = 2000  # other races have the same numbers
 PHOTOS_PER_BIB: Final = 5
 ORDERS: Final = ("taken_asc", "taken", "filename", "newest", "oldest")
 PAGE_SIZE: Final = 50
-ROUNDS: Final = 15  # of a search, and of the first and the last page of an order
 
 
 def photo_fields(number: int) -> dict[str, Any]:
@@ -75,48 +61,6 @@ def photo_fields(number: int) -> dict[str, Any]:
         "text_layers": {"upload": given},
         "texts": given,
     }
-
-
-@dataclass(frozen=True, slots=True)
-class Meter:
-    """Measures requests to the API that has the store *photos*."""
-
-    operator: Caller
-    photos: MongoPhotos
-    mongod_pid: int
-
-    async def cost_ms(self, caller: Caller, path: str) -> float:
-        self.photos._summaries._cache.clear()
-        begin = self._cpu_ms()
-        async with caller.request("GET", path, raise_for_status=True) as response:
-            await response.read()
-        return self._cpu_ms() - begin
-
-    def _cpu_ms(self) -> float:
-        return time.process_time() * 1000 + cpu_ms([self.mongod_pid])
-
-    async def ratio(self, caller: Caller, path: str) -> float:
-        """Return the cost of the list at *path*, relative to as many of the newest photos."""
-        count = len((await caller.json(path))["items"])
-        newest = f"/photos?limit={count}"
-        ratios = [
-            await self.cost_ms(caller, path) / await self.cost_ms(self.operator, newest)
-            for _ in range(ROUNDS)
-        ]
-        return statistics.median(ratios)
-
-
-@asynccontextmanager
-async def serving(database: Database, mongod_pid: int) -> AsyncIterator[Meter]:
-    world: Any = World()
-    world.photos = MongoPhotos(database)
-    world.shares = MongoShares(database)
-    access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
-    async with (
-        TestServer(api_over(world, access=access)) as server,
-        aiohttp.ClientSession() as http,
-    ):
-        yield Meter(Caller(http, str(server.make_url("")), OPERATOR), world.photos, mongod_pid)
 
 
 async def page_paths(guest: Caller, order: str, size: int) -> list[str]:
