@@ -41,11 +41,11 @@ from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.storage.mongo.queries.summaries import MAX_KEPT
 from photo_pipeline.tools.embedded.servers import embedded_servers
 
-CASES: Final = ("rendition", "304", "size", "signed", "gated", "list", "pages", "library")
+CASES: Final = ("rendition", "304", "size", "signed", "gated", "guest", "list", "pages", "library")
 """``list`` repeats one page, and ``pages`` lists more photos than the API keeps summaries of.
 ``pages`` also measures a second API, which gets an owner's token. Both cases also measure APIs that
 are asked for ``public=true`` and for ``view=visitor``. The last two cases add photos to the
-database. ``signed`` also measures the same pictures with the URLs of a guest's share."""
+database. ``guest`` measures the same pictures with signed URLs, and with those of a share."""
 
 COMPARED: Final = (
     ("ours", "before"),
@@ -75,6 +75,9 @@ watermark.unmarked = "served"
 gate = "off"
 [signed]
 serve = "signed"
+[guest]
+serve = "signed"
+watermark = false
 [gated]
 gate = "hold"
 """
@@ -124,9 +127,9 @@ class Library:
             return str((await created.json())["token"])
 
     async def guest_views(self, api: Role) -> list[View]:
-        """Share the photos of the preset ``signed``, and return the requests of a guest."""
+        """Share the photos of the preset ``guest``, and return the requests of a guest."""
         shoot = {"owner": OWNER, "folder": "shoot"}
-        await self.database["photos"].update_many({"preset.name": "signed"}, {"$set": shoot})
+        await self.database["photos"].update_many({"preset.name": "guest"}, {"$set": shoot})
         body = shoot | {"view": "guest"}
         async with self.http.post(f"{api.url}/shares", json=body, raise_for_status=True) as created:
             token = (await created.json())["token"]
@@ -184,7 +187,7 @@ async def process_photos(
     cases: Sequence[str], api: Role, folder: Path, http: aiohttp.ClientSession
 ) -> dict[str, list[Document]]:
     """Upload the photos that *cases* need, and return their status documents by preset."""
-    counts = {preset: PHOTOS for preset in ("signed", "gated") if preset in cases}
+    counts = {preset: PHOTOS for preset in ("signed", "gated", "guest") if preset in cases}
     counts["default"] = LISTED if "list" in cases else PHOTOS
     files = await asyncio.to_thread(photo_files, "S", LISTED, folder)
     return {preset: await processed(api, files[:n], http, preset) for preset, n in counts.items()}
@@ -270,7 +273,7 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
                 name: Load([api.process.pid], views[case, name], [servers.mongod.pid])
                 for name, api in apis.items()
             }
-            if case == "signed":
+            if case == "guest":
                 guest_views = await library.guest_views(apis["ours"])
                 loads["guest"] = Load([apis["ours"].process.pid], guest_views, [servers.mongod.pid])
             for name, terms in VIEWS.items() if case in ("list", "pages") else ():
