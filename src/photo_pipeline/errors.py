@@ -455,7 +455,8 @@ class InvalidSignatureError(PermanentError, http_status=403):
     """The picture needs a signed URL.
 
     Remedy: Use a rendition's `url` from the status document unchanged, or send a key. Instead of a
-    box such as `400x400`, use a public crop such as `w480-1x1`.
+    box such as `400x400`, use a public crop such as `w480-1x1`. A guest's URL works only while its
+    share is open and shows the photo.
     """
 
 

@@ -242,7 +242,7 @@ async def test_request_for_a_picture_migrates_its_photo_first(site) -> None:
     photo_id = await site.publish(preset="shop")
     served = ServedPhotos(FakePictureRecords(site.world.photos), migration=upgrade(site))
 
-    photo, _ = await served.get(photo_id)
+    photo = (await served.get(photo_id)).photo
 
     assert photo.redirects
     assert stored(site, photo_id)["purge"]["waiting"] == ["*"]

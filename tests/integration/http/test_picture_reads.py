@@ -4,6 +4,7 @@ import time
 from collections.abc import AsyncIterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from datetime import timedelta
 from pathlib import Path
 from random import Random
 
@@ -13,18 +14,20 @@ from aiohttp.test_utils import TestClient, TestServer
 from pymongo.server_type import SERVER_TYPE
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.pictures.on_demand import Size, negotiated_picture, sized_picture
+from photo_pipeline.domain.shares import Share
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.backends import open_blobs, open_picture_links
 from photo_pipeline.storage.blobs import CHUNK_BYTES, size_key
 from photo_pipeline.storage.mongo import picture_records
+from photo_pipeline.storage.mongo.access.credentials import MongoShares
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.picture_records import MongoPictureRecords
 from support.api import Client, api_over
 from support.fakes.blobs import FakeBlobs
-from support.pipeline import World, resizable_photo
+from support.pipeline import World, make_photo, resizable_photo
 from support.servers.cluster import lone_member
 from support.servers.s3 import CREDENTIALS
 from support.stored_photos import finished_photo, small_photo
@@ -51,6 +54,22 @@ async def test_a_record_gives_the_same_pictures_as_the_whole_document(database: 
         assert size_key(ours) == size_key(theirs)
     with pytest.raises(StoreUnavailableError, match="no secondary"):
         await records.read([photo_id], secondary=True)
+
+
+async def test_one_read_also_returns_the_unexpired_shares(database: Database) -> None:
+    records = MongoPictureRecords(database)
+    photo = make_photo()
+    await MongoPhotos(database).insert(photo)
+    now = utc_now()
+    fields = {"owner": "ada", "folder": "Smith", "view": "guest", "issuer": None, "created_at": now}
+    open_share = Share(id="1" * 32, expires_at=now + timedelta(days=1), **fields)
+    expired = Share(id="2" * 32, expires_at=now, **fields)
+    for share in (open_share, expired):
+        await MongoShares(database).add(share)
+
+    found = dict(await records.read([photo.id], share_ids=[open_share.id, expired.id, "3" * 32]))
+    assert records.decode_share(found.pop(open_share.id)) == open_share
+    assert found == await records.read([photo.id])
 
 
 @pytest.mark.parametrize("replicated", [False, True])

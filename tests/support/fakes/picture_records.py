@@ -5,7 +5,9 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.shares import Share
 from photo_pipeline.errors import StoreUnavailableError
+from photo_pipeline.storage.mongo.access.credentials import MongoShares
 from photo_pipeline.storage.mongo.picture_records import LEFT_OUT
 from photo_pipeline.storage.photos import Photos
 
@@ -13,18 +15,27 @@ from photo_pipeline.storage.photos import Photos
 class FakePictureRecords:
     """Reads *primary* and ``secondary``; None is a member that is unavailable."""
 
-    def __init__(self, primary: Photos) -> None:
+    def __init__(self, primary: Photos, shares: MongoShares | None = None) -> None:
+        self._shares = shares
         self.primary: Photos | None = primary
         self.secondary: Photos | None = None
         self._last: tuple[Photo, bytes] | None = None
 
     async def read(
-        self, photo_ids: Collection[str], *, secondary: bool = False
+        self,
+        photo_ids: Collection[str],
+        *,
+        secondary: bool = False,
+        share_ids: Collection[str] = (),
     ) -> Mapping[str, bytes]:
         member = self.secondary if secondary else self.primary
         if member is None:
             raise StoreUnavailableError("no such member")
-        return {photo.id: self._encode(photo) for photo in await member.get_all(list(photo_ids))}
+        records = {photo.id: self._encode(photo) for photo in await member.get_all(list(photo_ids))}
+        for share_id in share_ids:
+            if self._shares and (share := await self._shares.find(share_id)):
+                records[share_id] = share.model_dump_json().encode()
+        return records
 
     def _encode(self, photo: Photo) -> bytes:
         """Return the record of *photo*; tests read the same photo for hundreds of requests."""
@@ -37,6 +48,9 @@ class FakePictureRecords:
 
     def decode(self, record: bytes) -> Photo:
         return Photo.model_validate(pickle.loads(record) | {"timeline": ()})  # noqa: S301
+
+    def decode_share(self, record: bytes) -> Share:
+        return Share.model_validate_json(record)
 
 
 def _remove(value: Any, path: Sequence[str]) -> None:

@@ -36,7 +36,7 @@ from photo_pipeline.api.access.proxies import TrustedProxies
 from photo_pipeline.api.access.request_log import log_actor
 from photo_pipeline.api.access.rules import PUBLIC, READ, Rule, rule_of
 from photo_pipeline.api.access.shares import (
-    READ_SHARE,
+    SHARES,
     has_issuer,
     share_caller,
     share_id_of,
@@ -195,8 +195,12 @@ async def authenticate(request: web.Request, secret: str) -> Caller:
 
 async def find_share(request: web.Request, share_id: str) -> Share | None:
     """Return the share, or None if it is unknown or has ended in any way."""
+    return if_open(request, await request.app[SHARES].find(share_id))
+
+
+def if_open(request: web.Request, share: Share | None) -> Share | None:
+    """Return a *share* that was just read, unless it has ended with the key that made it."""
     access = request.app[ACCESS]
-    share = await request.app[READ_SHARE](share_id)
     if share and access.enabled and not has_issuer(share, access.keyring):
         return None
     return share

@@ -1,6 +1,5 @@
 """Recognize the tokens of shares."""
 
-from collections.abc import Awaitable, Callable
 from typing import Final
 
 from aiohttp import web
@@ -10,10 +9,9 @@ from photo_pipeline.api.access.api_keys.keys import Keyring, digest_of
 from photo_pipeline.api.access.caller import Caller, Scope
 from photo_pipeline.domain.names import VISITOR
 from photo_pipeline.domain.shares import Share
-from photo_pipeline.storage.mongo.access.credentials import SHARE_ID_DIGITS
+from photo_pipeline.storage.mongo.access.credentials import SHARE_ID_DIGITS, MongoShares
 
-ReadShare = Callable[[str], Awaitable[Share | None]]  # returns the stored share with this id
-READ_SHARE: Final[web.AppKey[ReadShare]] = web.AppKey("read_share")
+SHARES: Final = web.AppKey("shares", MongoShares)
 
 
 def share_id_of(token: str) -> str:

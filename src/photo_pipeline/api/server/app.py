@@ -15,7 +15,7 @@ from photo_pipeline.api.access.end_users.owner_slots import OWNER_SLOTS, OwnerSl
 from photo_pipeline.api.access.end_users.owner_tokens import IS_BANNED, TOKENS
 from photo_pipeline.api.access.end_users.upload_tokens import KEYRING, UPLOAD_URLS
 from photo_pipeline.api.access.rules import RULES
-from photo_pipeline.api.access.shares import READ_SHARE
+from photo_pipeline.api.access.shares import SHARES
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.endpoints.uploads.tus import set_tus_headers
 from photo_pipeline.api.http.opening_queue import OPENING_QUEUE, OpeningQueue
@@ -26,7 +26,6 @@ from photo_pipeline.api.server.picture_middlewares import bypass_lookups, prefer
 from photo_pipeline.api.server.recovery_guard import require_recovery
 from photo_pipeline.api.server.routes import routes, rules
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.api.services.pictures.shared_reads import SharedReads
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER, UploadLimiter
 from photo_pipeline.http.addresses import local_url
 from photo_pipeline.http.cache_policy import make_private_by_default, set_tag_headers
@@ -73,10 +72,7 @@ def make_app(
     app[UPLOAD_URLS] = services.stores.upload_urls
     app[KEYRING] = app[ACCESS].keyring
     app[TOKENS] = services.stores.tokens
-    # Each picture of a guest reads its share, so concurrent requests use one read.
-    share_reads = SharedReads("shares", services.stores.shares.find_all)
-    app[READ_SHARE] = share_reads.get
-    app.on_cleanup.append(lambda _: share_reads.close())
+    app[SHARES] = services.stores.shares
     app[IS_BANNED] = services.all_stores.owners.is_banned
     app[CREDENTIAL_POLLS] = CredentialPolls(access.keyring, access.sessions, services.all_stores)
     app[SERVICES] = services

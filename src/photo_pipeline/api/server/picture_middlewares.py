@@ -76,7 +76,7 @@ async def prefer_renditions(request: web.Request, handler: Handler) -> web.Strea
 
 async def _has_rendition(request: web.Request, photo_id: str, name: str) -> bool:
     try:
-        photo, stale = await request.app[SERVICES].served.get(photo_id)
+        photo, stale, _ = await request.app[SERVICES].served.get(photo_id)
         if photo.rendition(name) is not None:
             return True
         return not stale and await will_have_rendition(request, photo_id, name)

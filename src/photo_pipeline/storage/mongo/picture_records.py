@@ -20,7 +20,9 @@ from pymongo.server_type import SERVER_TYPE
 from photo_pipeline.clock import unix_time
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.shares import Share
 from photo_pipeline.errors import StoreUnavailableError
+from photo_pipeline.storage.mongo.access.credentials import SHARES, unexpired_shares
 from photo_pipeline.storage.mongo.client import Database, mongo_errors
 
 FIRST_TRY_S: Final = 0.3
@@ -75,12 +77,19 @@ class MongoPictureRecords:
         )
 
     async def read(
-        self, photo_ids: Collection[str], *, secondary: bool = False
+        self,
+        photo_ids: Collection[str],
+        *,
+        secondary: bool = False,
+        share_ids: Collection[str] = (),
     ) -> Mapping[str, bytes]:
         """Return the records of the photos that exist, by id.
 
         With *secondary*, read from a MongoDB secondary, which may be minutes behind. Raises
         StoreUnavailableError instead of waiting for the election of a primary.
+
+        The primary also returns the records of those *share_ids* that have not expired. A query of
+        their own would make the pictures of guests a third more expensive.
         """
         servers = self._database.client.topology_description.server_descriptions().values()
         has_secondary = any(server.server_type in _REACH_SECONDARIES for server in servers)
@@ -91,7 +100,8 @@ class MongoPictureRecords:
             read = self._read_secondary
         else:
             self._require_primary(servers)
-            read = partial(_read_unless_silent if has_secondary else _read, self._primary)
+            read_primary = _read_unless_silent if has_secondary else _read
+            read = partial(read_primary, self._primary, share_ids=share_ids)
         loop = asyncio.get_running_loop()
         return await loop.run_in_executor(self._threads, read, list(photo_ids))
 
@@ -120,6 +130,9 @@ class MongoPictureRecords:
         document = bson.decode(record, self._database.codec_options)
         return Photo.model_validate(document | {"timeline": ()})
 
+    def decode_share(self, record: bytes) -> Share:
+        return Share.model_validate(bson.decode(record, self._database.codec_options))
+
 
 def _lacks_primary(servers: Collection[ServerDescription]) -> bool:
     """Return whether the driver has checked all *servers*, and none accepts writes."""
@@ -130,22 +143,36 @@ def _lacks_primary(servers: Collection[ServerDescription]) -> bool:
 
 
 def _read_unless_silent(
-    collection: Any, photo_ids: list[str], session: ClientSession | None = None
+    collection: Any,
+    photo_ids: list[str],
+    session: ClientSession | None = None,
+    *,
+    share_ids: Collection[str] = (),
 ) -> dict[str, bytes]:
     """Read with a short time limit. If that fails but the server responds to a ping, read again."""
     with suppress(StoreUnavailableError), pymongo.timeout(FIRST_TRY_S):
-        return _read(collection, photo_ids, session)
+        return _read(collection, photo_ids, session, share_ids=share_ids)
     _ping(collection)
-    return _read(collection, photo_ids, session)
+    return _read(collection, photo_ids, session, share_ids=share_ids)
 
 
 def _read(
-    collection: Any, photo_ids: list[str], session: ClientSession | None = None
+    collection: Any,
+    photo_ids: list[str],
+    session: ClientSession | None = None,
+    *,
+    share_ids: Collection[str] = (),
 ) -> dict[str, bytes]:
     with mongo_errors():
         matching = {"_id": {"$in": photo_ids}}
-        batch_size = len(photo_ids) + 1  # after a full batch, the driver would ask for more
-        found = collection.find(matching, _PROJECTION, batch_size=batch_size, session=session)
+        # After a full batch, the driver would ask for more.
+        batch_size = len(photo_ids) + len(share_ids) + 1
+        if share_ids:
+            shares = {"coll": SHARES, "pipeline": [{"$match": unexpired_shares(share_ids)}]}
+            pipeline = [{"$match": matching}, {"$project": _PROJECTION}, {"$unionWith": shares}]
+            found = collection.aggregate(pipeline, batchSize=batch_size, session=session)
+        else:
+            found = collection.find(matching, _PROJECTION, batch_size=batch_size, session=session)
         return {document["_id"]: bytes(document.raw) for document in found}
 
 

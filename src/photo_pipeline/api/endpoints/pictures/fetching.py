@@ -16,8 +16,8 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.control import (
     caller_of,
     comes_from_visitor,
-    find_share,
     has_key_to_read,
+    if_open,
     picture_path,
     seconds_left,
 )
@@ -34,7 +34,6 @@ from photo_pipeline.api.endpoints.pictures.caching import (
     STALE_MAX_AGE_S,
     VERSIONED_CACHE,
     ByKey,
-    ByShare,
     BySignature,
     gated_cache,
     signed_cache,
@@ -97,7 +96,7 @@ async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
     make_purgeable(request)
     services = request.app[SERVICES]
     photo_id = request.match_info["id"]
-    served = await services.served.get(photo_id)
+    served = await services.served.get(photo_id, _signing_share(request))
     # First assume that the file exists, which saves a request to the storage.
     file = await _find_file(request, find, served, Lookup.ASSUME)
     try:
@@ -107,6 +106,18 @@ async def _respond(request: web.Request, find: Find) -> web.StreamResponse:
     if is_size(file.key):  # record the use, so that the on-demand size is not deleted as unused
         services.sizes_in_use.note(file.key, services.stores.size_uses, services.background)
     return response
+
+
+def _signing_share(request: web.Request) -> str | None:
+    """Return the id of the share whose valid signature the URL has, or None."""
+    share_id = request.query.get(SHARE)
+    if share_id is None:
+        return None
+    try:
+        request.app[PUBLIC_URL].signer.seconds_left(picture_path(request), request.query, share_id)
+    except _SIGNATURE_ERRORS:
+        return None
+    return share_id
 
 
 async def _respond_again(
@@ -179,7 +190,7 @@ async def _find_picture(request: web.Request, served: Served, lookup: Lookup) ->
         lookup=lookup,
         stale=served.stale,
         is_visitor=partial(comes_from_visitor, request, served.photo.owner),
-        check_share=partial(_check_share, request, served),
+        share=if_open(request, served.share),
     )
     return await find_picture(picture_request, served.photo.existing())
 
@@ -226,26 +237,6 @@ async def _check_credentials(request: web.Request, served: Served) -> BySignatur
         if not served.stale and await has_key_to_read(request, served.photo.owner):
             return ByKey()
         raise
-
-
-async def _check_share(request: web.Request, served: Served) -> ByShare | None:
-    """Return the grant if the URL has the signature of a share, and otherwise None.
-
-    Raises InvalidSignatureError or SignatureExpiredError unless that share shows the photo.
-    """
-    share_id = request.query.get(SHARE)
-    if share_id is None:
-        return None
-    try:
-        request.app[PUBLIC_URL].signer.seconds_left(picture_path(request), request.query, share_id)
-    except errors.InvalidSignatureError:
-        return None  # a site may have added such a parameter to an ordinary URL
-    if served.stale:
-        raise errors.StoreUnavailableError(NEEDS_PRIMARY)
-    share = await find_share(request, share_id)
-    if share is None or not share.shows(served.photo):
-        raise errors.InvalidSignatureError("the share has ended, or does not show this photo")
-    return ByShare(share)
 
 
 _HELD: Final = (errors.WithheldError, errors.HeldError, errors.AwaitingDetectionError)

@@ -42,6 +42,7 @@ from photo_pipeline.domain.photo import Photo, Rendition
 from photo_pipeline.domain.pictures.content_credentials import EXTENSION, Credentials
 from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, negotiated_picture
 from photo_pipeline.domain.presets.visibility import NOT_FOR_VISITORS, Access
+from photo_pipeline.domain.shares import Share
 from photo_pipeline.domain.stage import ORIGINAL
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.domain.views.uncropped import is_uncropped
@@ -56,10 +57,6 @@ async def _never() -> bool:
     return False
 
 
-async def _no_share() -> None:
-    return None
-
-
 @dataclass(frozen=True, slots=True)
 class PictureRequest:
     """A request for the picture *name*: ``original``, a rendition or an on-demand size.
@@ -67,8 +64,8 @@ class PictureRequest:
     *check_credentials* authorizes the request for a picture that is not public, or raises
     InvalidSignatureError or SignatureExpiredError. *accepted* is the ``Accept`` header. *stale* is
     true if the photo was not read from the primary of MongoDB. If *is_visitor* returns true, the
-    request for a clean rendition is redirected to the watermarked copy. *check_share* is like
-    *check_credentials*, but returns None unless the URL is that of a share.
+    request for a clean rendition is redirected to the watermarked copy. *share* is the open share
+    that has signed the URL, if there is one.
     """
 
     request: web.Request
@@ -78,7 +75,7 @@ class PictureRequest:
     lookup: sizing.Lookup = sizing.Lookup.WAIT
     stale: bool = False
     is_visitor: Callable[[], Awaitable[bool]] = _never
-    check_share: Callable[[], Awaitable[ByShare | None]] = _no_share
+    share: Share | None = None
 
 
 async def find_picture(wanted: PictureRequest, photo: Photo) -> StoredFile:
@@ -200,9 +197,9 @@ async def _authorize(wanted: PictureRequest, photo: Photo, name: str, stage: str
     match access:
         case Access.PUBLIC:
             return Public()
-        case Access.SIGNED:
-            return await wanted.check_share() or await wanted.check_credentials()
-        case Access.RESERVED:
+        case Access.SIGNED if wanted.share and wanted.share.shows(photo):
+            return ByShare(wanted.share)
+        case Access.SIGNED | Access.RESERVED:
             return await wanted.check_credentials()
         case Access.REDIRECTED:
             await _redirect_visitor(wanted, photo)

@@ -9,7 +9,7 @@ cache of recently read records. Both fallbacks may be stale.
 """
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection, Mapping
 from contextlib import suppress
 from functools import partial
 from operator import attrgetter
@@ -21,6 +21,7 @@ from pydantic import model_serializer
 from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.services.pictures.shared_reads import SharedReads
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.shares import Share
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
 from photo_pipeline.settings import MIB
 from photo_pipeline.storage.mongo.picture_records import LEFT_OUT, MongoPictureRecords
@@ -63,6 +64,17 @@ class Served(NamedTuple):
 
     photo: Photo
     stale: bool = False
+    share: Share | None = None  # the requested share, if it exists and has not expired
+
+
+class _GuestIds(NamedTuple):
+    photo: str
+    share: str
+
+
+class _Records(NamedTuple):
+    photo: bytes | None
+    share: Share | None = None
 
 
 class AccessMigration(Protocol):
@@ -94,20 +106,21 @@ class ServedPhotos:
         migration: AccessMigration | None = None,
     ) -> None:
         self._migration = migration
-        self._decode = records.decode
+        self._records = records
         self._clock = clock
         self._primary = SharedReads("primary", records.read)
+        self._with_shares = SharedReads("primary", self._read_with_shares)
         self._secondary = SharedReads("secondary", partial(records.read, secondary=True))
         # A FIFOCache evicts the entry that was written longest ago.
         self._cache = FIFOCache[str, _CacheEntry](MAX_KEPT_BYTES, getsizeof=attrgetter("cost"))
         self._revisions = FIFOCache[str, int](MAX_KNOWN_CHANGES)  # the latest known, by photo id
 
-    async def get(self, photo_id: str) -> Served:
-        """Return the photo; raise UnknownPhotoError or StoreUnavailableError."""
+    async def get(self, photo_id: str, share_id: str | None = None) -> Served:
+        """Return the photo, and the share; raise UnknownPhotoError or StoreUnavailableError."""
         served = None
         # An id that cannot be sent to MongoDB would fail the shared read for every request.
         if photo_id.isascii() and len(photo_id) <= _MAX_ID_LENGTH:
-            served = await self._find_migrated(photo_id)
+            served = await self._find_migrated(photo_id, share_id)
         if served is None or current_owner() not in (None, served.photo.owner):
             raise UnknownPhotoError(f"no photo {photo_id}")
         return served
@@ -127,22 +140,23 @@ class ServedPhotos:
 
     async def close(self) -> None:
         await self._primary.close()
+        await self._with_shares.close()
         await self._secondary.close()
 
-    async def _find_migrated(self, photo_id: str) -> Served | None:
-        served = await self._find(photo_id)
+    async def _find_migrated(self, photo_id: str, share_id: str | None) -> Served | None:
+        served = await self._find(photo_id, share_id)
         if not (served and self._migration and self._migration.is_due(served.photo)):
             return served
         if not served.stale:
             await self._migration.migrate_photo(photo_id)
-            served = await self._find(photo_id)
+            served = await self._find(photo_id, share_id)
         if served and self._migration.is_due(served.photo):
             raise StoreUnavailableError(NEEDS_PRIMARY)
         return served
 
-    async def _find(self, photo_id: str) -> Served | None:
+    async def _find(self, photo_id: str, share_id: str | None) -> Served | None:
         try:
-            record = await self._primary.get(photo_id)
+            record, share = await self._read_primary(photo_id, share_id)
         except StoreUnavailableError:
             if photo := await self._fall_back(photo_id):
                 return Served(photo, stale=True)
@@ -152,7 +166,19 @@ class ServedPhotos:
             return None
         photo = self._decoded(photo_id, record)
         self._remember(photo, record)
-        return Served(photo)
+        return Served(photo, share=share)
+
+    async def _read_primary(self, photo_id: str, share_id: str | None) -> _Records:
+        if share_id is None:
+            return _Records(await self._primary.get(photo_id))
+        return await self._with_shares.get(_GuestIds(photo_id, share_id)) or _Records(None)
+
+    async def _read_with_shares(self, ids: Collection[_GuestIds]) -> Mapping[_GuestIds, _Records]:
+        share_ids = {each.share for each in ids}
+        records = await self._records.read({each.photo for each in ids}, share_ids=share_ids)
+        found_ids = share_ids.intersection(records)
+        shares = {each: self._records.decode_share(records[each]) for each in found_ids}
+        return {each: _Records(records.get(each.photo), shares.get(each.share)) for each in ids}
 
     async def _fall_back(self, photo_id: str) -> Photo | None:
         """Return the photo from a secondary or from the cache, whichever has the later revision.
@@ -179,7 +205,7 @@ class ServedPhotos:
         entry = self._cache.get(photo_id)
         if entry and entry.photo and entry.record == record:
             return entry.photo
-        return ServedPhoto.of(self._decode(record))
+        return ServedPhoto.of(self._records.decode(record))
 
     def _remember(self, photo: Photo, record: bytes) -> None:
         # Most records are read only once, so keep the large decoded photo only on a repeated read.

@@ -1,7 +1,7 @@
 """Let concurrent requests share one read, and fail at once while its server is unavailable."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Collection, Mapping
+from collections.abc import Awaitable, Callable, Collection, Hashable, Mapping
 from contextlib import suppress
 from contextvars import Context
 from itertools import islice
@@ -19,28 +19,29 @@ MAX_IDLE_S: Final = 30.0  # probing ends when no request has asked for this long
 _LOOP_STEPS_PER_REQUEST: Final = 3  # event loop iterations until a request reaches its handler
 _MAX_ROUNDS: Final = 5  # limits how long a read waits for more requests to join it
 
+K = TypeVar("K", bound=Hashable)  # an id
 T = TypeVar("T")  # a record
-Read = Callable[[Collection[str]], Awaitable[Mapping[str, T]]]
-_Waiting = dict[str, list[asyncio.Future[T | None]]]
+Read = Callable[[Collection[K]], Awaitable[Mapping[K, T]]]
+_Waiting = dict[K, list[asyncio.Future[T | None]]]
 
 
-class SharedReads(Generic[T]):
+class SharedReads(Generic[K, T]):
     """Reads records by id, one batch at a time; *name* identifies the server in the log.
 
     Each caller gets the result of a read that began after its call, so it sees every write that was
     acknowledged before. After a failed read, calls fail at once until a probe succeeds.
     """
 
-    def __init__(self, name: str, read: Read[T]) -> None:
+    def __init__(self, name: str, read: Read[K, T]) -> None:
         self._name = name
         self._read = read
-        self._waiting: _Waiting[T] = {}
+        self._waiting: _Waiting[K, T] = {}
         self._task: asyncio.Task[None] | None = None
         self._failure: str | None = None  # the error message while the server is unavailable
         self._asked_at = 0.0  # when a request last called ``get`` during the outage
         self._calls = 0  # counts the calls of ``get``, to notice when more requests have joined
 
-    async def get(self, key: str) -> T | None:
+    async def get(self, key: K) -> T | None:
         """Return the record, or None if there is none; raise StoreUnavailableError."""
         loop = asyncio.get_running_loop()
         if self._failure is not None:
@@ -88,7 +89,7 @@ class SharedReads(Generic[T]):
             if self._calls == calls_before:
                 return
 
-    async def _probe(self, keys: Collection[str], error: StoreUnavailableError) -> None:
+    async def _probe(self, keys: Collection[K], error: StoreUnavailableError) -> None:
         """Repeat the failed read until it succeeds; a ping would not notice one failed shard."""
         log.warning("pictures.store_unavailable", member=self._name, error=error.message)
         loop = asyncio.get_running_loop()
@@ -105,14 +106,14 @@ class SharedReads(Generic[T]):
             self._failure = None
 
 
-def _resolve(waiting: _Waiting[T], records: Mapping[str, T]) -> None:
+def _resolve(waiting: _Waiting[K, T], records: Mapping[K, T]) -> None:
     for key, futures in waiting.items():
         for future in futures:
             if not future.done():  # else its request was cancelled
                 future.set_result(records.get(key))
 
 
-def _fail(waiting: _Waiting[T], error: Exception) -> None:
+def _fail(waiting: _Waiting[K, T], error: Exception) -> None:
     for futures in waiting.values():
         for future in futures:
             if not future.done():

@@ -19,6 +19,7 @@ MAX_SESSIONS_PER_TOKEN: Final = 100
 
 MAX_DOWNLOADS_PER_OWNER: Final = 100
 
+SHARES: Final = "shares"  # the collection
 SHARE_ID_DIGITS: Final = 32  # of the SHA-256 of its token; 128 bits cannot be brute-forced
 _SHARE_ID: Final = re.compile(f"[0-9a-f]{{{SHARE_ID_DIGITS}}}")
 
@@ -109,7 +110,7 @@ class MongoShares:
     """The shares, until they end."""
 
     def __init__(self, database: client.Database) -> None:
-        self._collection = database["shares"]
+        self._collection = database[SHARES]
 
     async def ensure_indexes(self) -> None:
         await client.expire(self._collection, "expires_at", timedelta())
@@ -119,16 +120,15 @@ class MongoShares:
         with client.mongo_errors():
             await self._collection.insert_one(share.model_dump(by_alias=True))
 
-    async def find_all(self, share_ids: Collection[str]) -> Mapping[str, Share]:
-        """Return those shares that exist and have not expired, by id."""
-        matching = _unexpired_shares(share_ids)
-        found = await client.find_all(self._collection, matching, limit=len(share_ids))
-        return {each["_id"]: Share.model_validate(each) for each in found}
+    async def find(self, share_id: str) -> Share | None:
+        """Return a share, or None if it is unknown, expired or removed."""
+        found = await client.find_one(self._collection, unexpired_shares([share_id]))
+        return None if found is None else Share.model_validate(found)
 
     async def remove(self, share_id: str) -> bool:
-        """Remove a share; return whether ``find_all`` would have returned it."""
+        """Remove a share; return whether ``find`` would have returned it."""
         with client.mongo_errors():
-            result = await self._collection.delete_one(_unexpired_shares([share_id]))
+            result = await self._collection.delete_one(unexpired_shares([share_id]))
         return result.deleted_count == 1
 
     async def count(self) -> int:
@@ -243,8 +243,8 @@ async def _existing(
     return {each["_id"]: True for each in found}
 
 
-def _unexpired_shares(share_ids: Collection[str]) -> client.Document:
-    # An id that cannot be sent to MongoDB would fail a read that other requests share.
+def unexpired_shares(share_ids: Collection[str]) -> client.Document:
+    """Return the query for these shares, without the ids that MongoDB might refuse."""
     valid_ids = [each for each in share_ids if _SHARE_ID.fullmatch(each)]
     return {"_id": {"$in": valid_ids}, **_unexpired("expires_at", timedelta())}
 
