@@ -60,6 +60,8 @@ from lifecycle.outside import Response
 from lifecycle.pictures import File
 from lifecycle.presets import EDITED, EDITIONS, LISTED_WORD, STRICTEST, Gets, presets_of_file
 from lifecycle.service import ATTEMPTS, Service
+from lifecycle.share_actions import ShareActions
+from lifecycle.share_model import Share
 from lifecycle.turn_actions import TurnActions
 from photo_pipeline.tools.recovery.skipping import Period
 from support.tus import BYTES, VERSION, metadata
@@ -94,7 +96,9 @@ def file_name(word: str) -> str:
     return f"size-chart-{word}.png"  # resembles the folders of on-demand sizes
 
 
-class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBasedStateMachine):
+class PhotoLife(
+    BackupActions, JobActions, MistakeActions, ShareActions, TurnActions, RuleBasedStateMachine
+):
     """A library with two owners, from its first upload on."""
 
     def __init__(self, service: Service) -> None:
@@ -106,6 +110,7 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
         self.check = Checks(service, self.library, self.owners)
         self.jobs = Jobs(self.library)
         self.check_jobs = JobChecks(self.check, self.jobs)
+        self.shares: list[Share] = []
         self.erasing: set[str] = set()  # the words of unfinished erasures
         self.recovery_output = ""  # of the latest ``recover``
         self.token_requests: dict[str, dict[str, object]] = {}  # by owner
@@ -196,6 +201,7 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
         self.continue_backup()
         self.check.originals_exist()
         self.check.public_list()
+        self.check_shares()
         self.check.webhooks()
         self.check.log()
 
@@ -1007,6 +1013,7 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
         name, keys = self.owners[owner], self.service.keys
         self.expect_deletions(self.library.owned_by(name))
         job = self.service.call(OPERATOR, "DELETE", f"/owners/{name}")
+        self.end_shares(name)
         self.check.revoked.append(revoked := new_word(f"{name}-revoked"))
         keys[revoked] = keys.pop(name)
         self.check.tokens()
@@ -1143,6 +1150,7 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
         self.check.unreported.clear()  # the backup lacks later dead letters
         for owner in self.owners:  # later tokens and quotas are lost
             self.sign_in(owner)
+        self.end_shares(*self.owners)
         self.library.restore(preset)
         self.jobs.restore()
         self.recovery_output = output
@@ -1312,6 +1320,7 @@ class PhotoLife(BackupActions, JobActions, MistakeActions, TurnActions, RuleBase
             self.cache_comes_back(after_all_retries=False)
         self.receiver_comes_back(after_all_retries=False)
         self.check.everything()
+        self.check_shares()
         self.check.originals_exist()
         self.settle()
         # Otherwise RabbitMQ would keep these messages during all later examples.

@@ -49,6 +49,7 @@ class MistakeActions:
         self.jobs.bans.append((owner, now()))
         assert self.service.request(owner, "GET", "/photos").status == 401, "the token works"
         self.library.banned.add(owner)
+        self.end_shares(owner)
         self.sign_in(owner)
 
     def lift_ban(self, owner: str) -> None:

@@ -161,6 +161,7 @@ class Photo:
     evidence: File | None = None  # the file that a moderator believes to be preserved
     was_preserved: bool = False
     deletions: History = field(default_factory=History)
+    uploaded_at: int = field(default=0, compare=False)  # after the hiding of a private upload
     deleted_at: int = field(default=0, compare=False)  # when it has entered the trash
     undeletions: int = field(default=0, compare=False)
     missed_preset: Preset | None = field(default=None, compare=False)  # asked for in the trash
@@ -1054,6 +1055,7 @@ class Library:
             hidden_by = BACK_END
         if hidden_by:
             photo.hide(by_owner=hidden_by == photo.owner)
+        photo.uploaded_at = now()
         photo.run()
         photo.verdict = photo.rules.detected
         unfinished = [each for each in self.owned_by(photo.owner) if each.running]

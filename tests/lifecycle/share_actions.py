@@ -1,8 +1,10 @@
-"""Shares, and the checks of their lists and of every picture URL that they have handed out.
+"""Shares, and the checks of their lists, their download links and all their picture URLs.
 
 The promise: a guest never gets more than the share shows now, and nothing once it has ended.
 """
 
+import io
+import zipfile
 from urllib.parse import urlsplit
 
 from hypothesis import strategies as st
@@ -10,7 +12,8 @@ from hypothesis.stateful import precondition, rule
 
 from lifecycle.checks import COMPLAINT, REASON, STATEMENT
 from lifecycle.drawing import at_most_every, owners, photos
-from lifecycle.model import BACK_END, VISITOR, Photo
+from lifecycle.model import BACK_END, CLEAN, EDITS, VISITOR, Photo
+from lifecycle.pictures import is_grey, read_quadrants
 from lifecycle.share_model import GUEST, SHOOT, Share
 
 MAX_SHARES = 3  # each is checked after every step
@@ -35,9 +38,24 @@ class ShareActions:
         if response.status == 201:
             created = response.json()
             self.service.keys[created["id"]] = created["token"]
-            self.shares.append(Share(id=created["id"], owner=name, view=view))
+            share = Share(id=created["id"], owner=name, view=view)
+            self._order_files(share)
+            self.shares.append(share)
             del self.shares[:-MAX_SHARES]
         self.check_shares()
+
+    def _order_files(self, share: Share) -> None:
+        """Make a download link for the files that *share* has now."""
+        finished = [photo for photo in self.library.living if not photo.running]
+        share.ordered = [photo for photo in finished if share.delivers(photo)]
+        for photo in finished:
+            if not share.delivers(photo):
+                body = {"share": share.id, "photos": {"ids": [photo.id]}}
+                refusal = self.service.request(BACK_END, "POST", "/downloads", json=body)
+                assert refusal.status == (403 if share.lists(photo) else 404), f"{refusal}: {photo}"
+        if share.ordered:
+            body = {"share": share.id, "photos": {"ids": [photo.id for photo in share.ordered]}}
+            share.link = self.service.call(BACK_END, "POST", "/downloads", json=body)["url"]
 
     @precondition(lambda self: self.shares and self.library.living)
     @rule(number=photos)
@@ -70,6 +88,7 @@ class ShareActions:
         for share in self.shares:
             self._check_list(share)
             self._check_signed_urls(share)
+            self._check_download(share)
 
     def _check_list(self, share: Share) -> None:
         response = self.service.request(share.id, "GET", "/photos?limit=100")
@@ -110,3 +129,22 @@ class ShareActions:
             if is_served and not is_public:
                 assert response.headers["Cache-Control"] == "private, no-cache", url
                 self.check.requests(photo, [(VISITOR, url)])  # compares the pixels
+
+    def _check_download(self, share: Share) -> None:
+        if not share.link or any(photo.running and share.reaches(photo) for photo in share.ordered):
+            return
+        response = self.service.request(VISITOR, "GET", share.link)
+        delivered = [photo for photo in share.ordered if share.delivers(photo)]
+        assert response.status == (200 if delivered else 404), f"{share}: {response}"
+        if not delivered:
+            return
+        with zipfile.ZipFile(io.BytesIO(response.body)) as archive:
+            names = archive.namelist()
+            assert len(names) == len(delivered), f"{share} delivers {names}"
+            for name, photo in zip(names, delivered, strict=True):
+                data = archive.read(name)
+                assert (photo.word in name) == share.names(photo), f"{name} of {photo}"
+                assert read_quadrants(data) == photo.quadrants(CLEAN), f"{name} of {photo}"
+                assert is_grey(data, EDITS[photo.edit].region) == photo.covered, (
+                    f"{name} of {photo}"
+                )

@@ -19,6 +19,8 @@ class Share:
     created_at: int = field(default_factory=now)
     ended: bool = False
     signed_urls: dict[str, Photo] = field(default_factory=dict)  # all that its lists have had
+    link: str = ""  # the URL of its download link
+    ordered: list[Photo] = field(default_factory=list)  # the photos of that link
 
     def reaches(self, photo: Photo) -> bool:
         """Return whether only the verdict and the preset could keep *photo* out of the share."""
@@ -44,6 +46,9 @@ class Share:
     def lists(self, photo: Photo) -> bool:
         return any(self.shows(photo, picture) for picture in photo.renditions)
 
+    def delivers(self, photo: Photo) -> bool:
+        return self.lists(photo) and not photo.rules.withholds_clean
+
     def names(self, photo: Photo) -> bool:
-        """Return whether the share's list has the file name of *photo*."""
+        """Return whether the share's list and its download have the file name of *photo*."""
         return self.view == GUEST and not (photo.covered or photo.rules.blurred)

@@ -8,7 +8,8 @@ To add an action, write a rule in machine.py that sends a request and changes th
 Write the expected behaviour in model.py from the manual, without importing the product's code.
 Jobs have files of their own: job_actions.py, job_model.py and job_checks.py. So has the loss
 of the machine: backup_actions.py and backup_model.py. turn_actions.py has the deferred uploads
-and the imports, and mistake_actions.py the bans and the mistakes of a back end.
+and the imports, and mistake_actions.py the bans and the mistakes of a back end. Shares and their
+download links are in share_actions.py and share_model.py.
 
 Each seed gives one sequence of steps. To try other seeds:
 
