@@ -210,7 +210,9 @@ class PageService:
         if verdict == "undecided":
             self.waiting.append(photo_id)
             self.waiting.sort()
-        elif photo_id in self.waiting:
+            moderation = self._item(photo_id)["moderation"]
+            return web.json_response({"id": photo_id, "moderation": moderation})
+        if photo_id in self.waiting:
             self.waiting.remove(photo_id)
         return web.json_response({"id": photo_id})
 

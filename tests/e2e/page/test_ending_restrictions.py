@@ -49,7 +49,7 @@ async def test_replacement_of_a_covered_photo_warns_and_leads_to_review(space, p
         await (await chooser.value).set_files(file)
 
         dialog = page.get_by_role("dialog", name=re.compile("brighter"))
-        await expect(dialog).to_contain_text("The new file gets no cover")
+        await expect(dialog).to_contain_text("the new file gets no cover")
         await dialog.get_by_role("button", name="Replace").click()
         await expect(page.locator("#toast")).to_contain_text("was uploaded", timeout=DEADLINE_MS)
         assert (await key.json(status))["public"] is False
