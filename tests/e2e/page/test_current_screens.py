@@ -70,6 +70,10 @@ async def site(shared_pipeline: RoleProcess, page: Page) -> AsyncIterator[Site]:
 
 async def test_repeated_search_finds_photos_that_were_tagged_since(site: Site, page: Page) -> None:
     ids = await site.upload("a.jpg", "b.jpg", "c.jpg")
+    await site.search()
+    await expect(page.locator(NAMES)).to_have_count(3)
+    await site.change(ids[2], alt_text="Live")
+    await expect(page.get_by_alt_text("Live")).to_be_visible()  # the stream has begun
     await site.search("q=portfolio")
     await expect(page.get_by_role("heading", name="No matching photos")).to_be_visible()
     await page.get_by_role("button", name="Remove filter: portfolio").click()
@@ -113,7 +117,7 @@ async def test_list_follows_a_changed_credit(site: Site, page: Page) -> None:
     await site.search("creator=Ana")
     await expect(page.locator(NAMES)).to_have_count(2)
     await site.change(moved, creator="Bob")
-    await expect(page.locator(NAMES)).to_have_text(["b.jpg"])
+    await expect(page.locator(".gallery .tile")).to_have_text(["b.jpg"])
     await site.change(moved, creator="Ana")
     await expect(page.locator(NAMES)).to_have_text(["b.jpg", "a.jpg"])
 

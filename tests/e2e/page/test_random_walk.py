@@ -33,14 +33,11 @@ SEARCHES = (
     "public=false",
     "creator=Ana&public=true",
 )
-CHANGES = (
-    {"keywords": ["portfolio"]},
-    {"keywords": []},
-    {"creator": "Ana"},
-    {"creator": "Bob"},
-    {"private": True},
-    {"private": False},
-)
+CHANGES: dict[str, list[Any]] = {
+    "keywords": [["portfolio"], []],
+    "creator": ["Ana", "Bob"],
+    "private": [True, False],
+}
 MAX_PHOTOS = 16  # the gallery has tiles only near the viewport
 PAGE_SIZE = 4  # so that lists have several pages
 STEPS_PER_ROUND = 10
@@ -86,8 +83,8 @@ class Walk:
 
     async def round(self) -> None:
         steps: dict[Callable[[], Awaitable[None]], float] = {
-            self.search: 3,
-            self.go_back: 2,
+            self.search: 2,
+            self.go_back: 1,
             self.visit_photo: 1,
             self.select_all: 2,
             self.select_one: 1,
@@ -144,12 +141,12 @@ class Walk:
             self.delayed.pop(int(share * len(self.delayed))).set()
 
     async def change(self) -> None:
-        photo_id, change = self.random.choice(self.ids), self.random.choice(CHANGES)
-        await self.operator.json(f"/photos/{photo_id}", "PATCH", json=change)
+        change = {name: self.random.choice(values) for name, values in CHANGES.items()}
+        await self.operator.json(f"/photos/{self.random.choice(self.ids)}", "PATCH", json=change)
 
     async def upload(self) -> None:
         if len(self.ids) + len(self.trash) < MAX_PHOTOS:
-            owner, creator = self.random.choice(OWNERS), self.random.choice(["Ana", "Bob"])
+            owner, creator = self.random.choice(OWNERS), self.random.choice(CHANGES["creator"])
             _, photo = await self.operator.upload(CAT, owner=owner, creator=creator)
             self.ids.append(photo["id"])
 
@@ -223,7 +220,7 @@ class Walk:
 
 @pytest.mark.parametrize(
     ("seed", "rounds"),
-    [(1, 6), *(pytest.param(seed, 30, marks=pytest.mark.long) for seed in (2, 3, 4))],
+    [(1, 8), *(pytest.param(seed, 30, marks=pytest.mark.long) for seed in (2, 3, 4))],
 )
 async def test_random_walk_finds_no_stale_screen(
     fleet: Fleet, light_preset: dict[str, str], page: Page, seed: int, rounds: int
