@@ -10,7 +10,7 @@ from uuid import uuid4
 import pytest
 from playwright.async_api import Page, Route, WebSocketRoute, expect
 
-from support.browser import sign_in, sign_out
+from support.browser import sign_in, sign_out, violations
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.servers.processes import RoleProcess
@@ -252,7 +252,11 @@ async def test_decisions_announce_a_later_one(site: Site, page: Page) -> None:
     names = page.locator(".log li b")
     await expect(names).to_have_text(["a.jpg"])
     await site.operator.decide(second, "reject")
-    await page.get_by_role("button", name="Show 1 new decision").click()
+    await page.set_viewport_size({"width": 390, "height": 844})
+    news = page.get_by_role("button", name="Show 1 new decision")
+    await expect(news).to_be_in_viewport(ratio=1)
+    assert await violations(page) == []
+    await news.press("Enter")
     await expect(names).to_have_text(["b.jpg", "a.jpg"])
 
 

@@ -114,7 +114,7 @@ export class List {
     return this.#membership.excludes(photo);
   }
 
-  /** Whether the list is loaded as far as this photo. Before the first page, the newest photos are welcome. */
+  /** Whether the list is loaded as far as this photo. Before the first page, any photo may be among the newest. */
   covers(photo) {
     const { order } = photo;
     if (this.byTaken) return this.gaps.every(({ above }) => above && takenKey(photo) >= takenKeyOfCursor(above));
@@ -149,7 +149,8 @@ export class List {
   /** Read the list as far as *photo*, or to where it would be. Errors are kept in `error`. */
   async readUpTo(photo) {
     if (!this.#hasPage) await this.more();
-    if (!this.byTaken && !this.#oldestFirst) return this.error || this.reach(idAfter(photo.order, 1n));
+    if (this.error) return;
+    if (!this.byTaken && !this.#oldestFirst) return this.reach(idAfter(photo.order, 1n));
     while (!this.error && !this.covers(photo)) await this.more();
   }
 
@@ -179,9 +180,11 @@ export class List {
   #take(items) {
     const found = items.map(merge);
     found.forEach((photo, n) => this.#membership.record(photo, items[n].revision, true));
+    const isFirst = !this.#hasPage;
     this.#hasPage = true;
     this.#insert(found.filter((photo) => this.#membership.includes(photo)));
     this.follow([...found, ...this.#beyond]);
+    if (isFirst) this.#updateSoon(); // checks have waited for it
     return found;
   }
 
@@ -239,8 +242,9 @@ export class List {
   /** Remove changed photos that no longer match, and add those that now do. */
   follow([...changed]) {
     this.#place(changed);
-    this.#membership.notice(changed);
-    this.#updateSoon();
+    const unchecked = changed.filter((photo) => !this.#membership.isChecked(photo));
+    this.#membership.notice(unchecked);
+    if (unchecked.length) this.#updateSoon();
   }
 
   #place(photos) {

@@ -30,7 +30,12 @@ export class Membership {
   /** Whether the search is known not to find a photo as it is now. */
   excludes(photo) {
     if (photo.status === "deleted" || !this.#fits(photo)) return true;
-    return this.#isChecked(photo) && !this.#results.get(photo).isMatch;
+    return this.isChecked(photo) && !this.#results.get(photo).isMatch;
+  }
+
+  /** Whether the service has judged a photo since its last change. */
+  isChecked(photo) {
+    return this.#results.get(photo)?.revision >= photo.revision;
   }
 
   /** Keep a result of the service, unless there is one for a later *revision*. */
@@ -42,7 +47,7 @@ export class Membership {
   /** Let the next check ask about those of the *changed* photos that need it. */
   notice(changed) {
     if (this.#isLocal) return;
-    this.doubt(changed.filter((photo) => !this.#isChecked(photo) && !this.excludes(photo)));
+    this.doubt(changed.filter((photo) => !this.excludes(photo)));
   }
 
   /** Let the next check ask about these photos. */
@@ -81,10 +86,6 @@ export class Membership {
     query.set("limit", `${MAX_QUERY_IDS}`);
     const { items } = await fetchJson(`/photos?${query}`);
     return items.map(({ id }) => id);
-  }
-
-  #isChecked(photo) {
-    return this.#results.get(photo)?.revision >= photo.revision;
   }
 
   /** Whether a photo matches by status, stage and visibility, which need no request. */
