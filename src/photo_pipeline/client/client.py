@@ -60,7 +60,7 @@ from photo_pipeline.domain.names import SHARE_PREFIX, VISITOR
 from photo_pipeline.domain.status import TERMINAL
 from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.domain.views.summary import PhotoSummary
-from photo_pipeline.domain.views.visitor import VisitorPhoto
+from photo_pipeline.domain.views.visitor import VisitorPhoto, VisitorRendition
 from photo_pipeline.text.user_input import split_list
 
 MIN_BYTES_PER_S: Final = 16 * 1024  # a slower upload counts as stuck
@@ -217,7 +217,7 @@ class Client:
     ) -> Page[PhotoSummary]:
         """Return a page of the photos that match all *terms*; with *count*, also their total.
 
-        For a page that visitors see, use ``search_as_visitor``.
+        For a page that visitors see, or with the token of a share, use ``search_as_visitor``.
         """
         paging = _without_none(limit=limit, cursor=cursor, count=count or None)
         query = query_of({**terms, **paging})
@@ -262,8 +262,13 @@ class Client:
             await raise_unless_status(response, HTTPStatus.OK)
             return await response.read()
 
-    async def save(self, rendition: RenditionDocument, target: str | os.PathLike[str]) -> None:
-        """Download *rendition* to *target* if its SHA-256 matches; may also raise OSError."""
+    async def save(
+        self, rendition: RenditionDocument | VisitorRendition, target: str | os.PathLike[str]
+    ) -> None:
+        """Download *rendition* to *target*; may also raise OSError.
+
+        The file must match the rendition's SHA-256, which a visitor's rendition lacks.
+        """
         partial_path = Path(target).with_name(f".{Path(target).name}.part")
         url = self._http.with_own_host(rendition.url)
         hasher = hashlib.sha256()
@@ -274,7 +279,7 @@ class Client:
                     async for chunk in response.iter_chunked(CHUNK_BYTES):
                         hasher.update(chunk)
                         await self._http.run_file_io(file.write, chunk)
-            if hasher.hexdigest() != rendition.sha256:
+            if isinstance(rendition, RenditionDocument) and hasher.hexdigest() != rendition.sha256:
                 raise UnexpectedAnswerError(f"{rendition.url} does not match its SHA-256")
             partial_path.replace(target)
         finally:

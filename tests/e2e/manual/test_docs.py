@@ -306,6 +306,9 @@ async def test_photographers(reader: Reader, page: Page, tmp_path: Path) -> None
     await page.goto((tmp_path / "proofs.html").as_uri(), timeout=DEADLINE_S * 1000)
     proofs = "[...document.images].map((image) => [image.alt, image.naturalWidth > 0])"
     assert await page.evaluate(proofs) == [[f"Smith-{number}.jpg", True] for number in (1, 2, 10)]
+    for proof in json.loads((tmp_path / "proofs.json").read_text())["items"]:
+        large = [each for each in proof["renditions"] if max(each["width"], each["height"]) > 640]
+        assert all(each["name"].endswith("-watermarked") for each in large)
     async with page.expect_download(timeout=DEADLINE_S * 1000) as started:
         await page.evaluate("(url) => { location.href = url; }", reader.variables["LINK"])
     download = await started.value

@@ -5,6 +5,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from itertools import count
+from pathlib import Path
 from typing import Any
 from unittest.mock import AsyncMock
 
@@ -508,7 +509,7 @@ async def test_share_is_for_visitors_and_thirty_days_by_default(studio: Studio) 
     assert (await visitor.photos()).keys() == {public}
 
 
-async def test_client_creates_lists_and_closes_a_share(studio: Studio) -> None:
+async def test_client_creates_lists_and_closes_a_share(studio: Studio, tmp_path: Path) -> None:
     photo_id = await studio.upload(filename="Smith-1.png")
     back_end = Client(studio.key.url, ISSUER)
     share = await back_end.create_share("ada", FOLDER, view="guest", lifetime_s=60)
@@ -516,6 +517,9 @@ async def test_client_creates_lists_and_closes_a_share(studio: Studio) -> None:
     guest = Client(studio.key.url, share.token)
     (photo,) = (await guest.search_as_visitor()).items
     assert (photo.id, photo.filename) == (photo_id, "Smith-1.png")
+    rendition = photo.renditions[0]
+    await guest.save(rendition, tmp_path / "proof")
+    assert (tmp_path / "proof").read_bytes() == await back_end.picture(photo_id, rendition.name)
     await back_end.close_share(share.id)
     with pytest.raises(RefusedError, match="share has ended"):
         await guest.search_as_visitor()

@@ -25,6 +25,7 @@ from photo_pipeline.api.endpoints.pictures.zipping.response import ZIP, send_chu
 from photo_pipeline.api.http.ranges import ByteRange, not_modified, requested_part
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.owners import owner_hash
+from photo_pipeline.domain.search.index_keys import filename_key
 from photo_pipeline.domain.shares import Share
 from photo_pipeline.domain.stage import DELIVERY
 from photo_pipeline.http.path_prefix import PUBLIC_URL
@@ -38,12 +39,26 @@ _ENDED: Final = "there is no such download link, or its share has ended"
 
 
 async def create_link(
-    request: web.Request, share: Share, photo_ids: Sequence[str], filename: str | None
+    request: web.Request,
+    share: Share,
+    photo_ids: Sequence[str],
+    picks: Sequence[str],
+    filename: str | None,
 ) -> str:
-    """Store a link, and return its URL. Raise the error of the first photo that has no file."""
+    """Store a link, and return its URL. Raise the error of the first photo that has no file.
+
+    *picks* are the file names that the request has listed. Each must be among the photos.
+    """
     stores = request.app[SERVICES].stores
-    photos = documents(stores.photos, photo_ids)
-    members = [member_of(photo_id, photo, share) async for photo_id, photo in photos]
+    members = []
+    missing_picks = {filename_key(name): name for name in picks}
+    async for photo_id, photo in documents(stores.photos, photo_ids):
+        members.append(member_of(photo_id, photo, share))
+        if photo:
+            missing_picks.pop(filename_key(photo.filename), None)
+    if missing_picks:
+        names = ", ".join(map(repr, missing_picks.values()))
+        raise errors.UnknownPhotoError(f"no selected photo of the share is called {names}")
     secret, digest = make_token()
     link = Download(
         id=digest,

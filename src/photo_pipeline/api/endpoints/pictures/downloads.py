@@ -37,6 +37,7 @@ from photo_pipeline.api.services.search.photo_choice import (
     Confirmation,
     ambiguous_words,
     choose_ids,
+    selected_filenames,
     selects_only_public,
 )
 from photo_pipeline.api.services.search.photo_query import ambiguous_words_field
@@ -166,8 +167,9 @@ async def _prepare_link(
         raise errors.UnknownShareError
     confirmation = Confirmation(is_given=body.all, remedy=_CONFIRM, scope="the whole share")
     photo_ids = await _chosen_ids(request, body, words, confirmation, share)
+    picks = selected_filenames(body.photos, request.app[SERVICES])
     return DownloadDocument(
-        url=await create_link(request, share, photo_ids, body.filename),
+        url=await create_link(request, share, photo_ids, picks, body.filename),
         photos=len(photo_ids),
         expires_at=share.expires_at,
         ambiguous_words=words,
