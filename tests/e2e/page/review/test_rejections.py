@@ -138,9 +138,10 @@ async def test_all_matches_are_rejected_up_to_a_limit(site: Site, page: Page) ->
 
     async def show_one(route: Route) -> None:
         """Keep the gallery at its first photo, so that the selection is a search."""
-        if "to=" in route.request.url:  # the selection ends at the time when it was made
+        url = route.request.url
+        if "to=" in url and "count=" not in url:  # the selection ends at the time when it was made
             await route.continue_()
-        elif "cursor=" not in route.request.url:
+        elif "cursor=" not in url:
             found = await (await route.fetch()).json()
             await route.fulfill(json=found | {"items": found["items"][:1], **more})
 

@@ -19,19 +19,22 @@ import { reprocess } from "./reprocess.js";
 
 /**
  * The actions in the order of the bar. On phones, the `second` ones are in a menu.
- * @type {Record<string, {key: string, icon: string, allowed?: () => boolean, second?: boolean}>}
+ * An action waits until the selection is settled, unless it `showsEach` photo before it does anything.
+ * @type {Record<string, {key: string, icon: string, allowed?: () => boolean, second?: boolean, showsEach?: boolean}>}
  */
 export const ACTIONS = {
   links: { key: "l", icon: "copy" },
   download: { key: "d", icon: "save" },
-  compare: { key: "c", icon: "photos", second: true },
+  compare: { key: "c", icon: "photos", second: true, showsEach: true },
   credit: { key: "k", icon: "tag", allowed: mayEdit, second: true },
-  altText: { key: "t", icon: "code", allowed: mayEdit, second: true },
+  altText: { key: "t", icon: "code", allowed: mayEdit, second: true, showsEach: true },
   visibility: { key: "v", icon: "lock", allowed: maySetPrivate, second: true },
   again: { key: "p", icon: "again", allowed: () => may("operate"), second: true },
   reject: { key: "r", icon: "hidden", allowed: () => may("review") },
   remove: { key: "Delete", icon: "trash", allowed: mayEdit },
 };
+
+let isWaiting = false; // for the photos of an action
 
 export const isAllowed = (name) => ACTIONS[name].allowed?.() ?? true;
 
@@ -97,18 +100,22 @@ export function actionRunner(controller, grid) {
     },
   };
 
-  async function chosen() {
+  async function chosen(name) {
     if (selection.isEmpty) {
       const photo = focusedPhoto();
       return photo?.id ? [photo] : [];
     }
-    await selection.settle();
+    if (!ACTIONS[name].showsEach) await selection.settle();
     return selection.chosen();
   }
 
   return async (name) => {
+    if (isWaiting) return; // keys that were typed for the dialog must start no other action
+    isWaiting = true;
     try {
-      const photos = await chosen();
+      const photos = await chosen(name).finally(() => {
+        isWaiting = false;
+      });
       if (!photos) return toast(t("gallery.deselectLimit", { limit: MAX_IDS }));
       const n = selection.isEmpty ? photos.length : selection.size;
       if (!Array.isArray(photos) || photos.length) await handlers[name](photos, n);
