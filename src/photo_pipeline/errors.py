@@ -247,10 +247,10 @@ class TrialUnansweredError(RetryableError):
 
 
 class SearchUnavailableError(RetryableError):
-    """The role search is not running, or lacks its model or its index.
+    """The role search is not running, or a search lacks its model or its index.
 
-    Remedy: Run the role, and check `PHOTO_UNDERSTANDING` and `PHOTO_SEARCH_URL`. `detail` says what
-    is missing.
+    Remedy: `detail` says what is missing. Run the role, and check `PHOTO_UNDERSTANDING` and
+    `PHOTO_SEARCH_URL`. For `filename`, wait until `reconcile` has indexed all photos.
     """
 
 

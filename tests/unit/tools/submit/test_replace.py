@@ -18,9 +18,11 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.client import Client
 from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.search.index_keys import SOURCES
 from photo_pipeline.domain.stage import ORIGINAL, Output
 from photo_pipeline.domain.status import EventType
 from photo_pipeline.errors import SettingsError, UnreadableImageError
+from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 from photo_pipeline.tools.submit import following
 from photo_pipeline.tools.submit.command import form_fields, submit
 from photo_pipeline.tools.submit.dry_run import dry_run
@@ -215,6 +217,21 @@ async def test_private_file_is_hidden_before_it_is_sent(studio: Studio) -> None:
     photo = await studio.world.photos.get(photo_id)
     assert photo.private
     assert photo.timeline[revision].published_as is EventType.PHOTO_HIDDEN
+
+
+async def test_photo_with_outdated_search_keys_gets_no_public_twin(studio: Studio) -> None:
+    studio.write({"1.jpg": jpeg(1)})
+    first = await studio.run({**SHOOT, "private": "true"}, replaces=False)
+    database = studio.world.photos.database
+    former_keys = {f"found_by.{SOURCES.index('filename')}.keys": ["!97", "1", "jpg"]}
+    await database["photos"].update_many({}, {"$set": former_keys})
+    studio.write({"1.jpg": jpeg(2)})
+
+    refused = (await studio.run(command=dry_run))["1.jpg"]
+    assert refused["action"] == "failed"
+
+    await MongoSearchKeys(database).add_missing()
+    assert column(await studio.run(), "id") == column(first, "id")
 
 
 async def test_named_folder_keeps_shoots_apart_without_replace(studio: Studio) -> None:
