@@ -59,7 +59,8 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
 
 def _erased_entry(entry: TimelineEntry, erasure: Erasure) -> TimelineEntry:
     if erasure.by_owner and entry.type in KEPT_FROM_OWNERS:
-        return entry
+        # The replaced verdict has findings of detection, and a hash of the picture.
+        return entry.model_copy(update={"replaced": None})
     return TimelineEntry(at=entry.at, type=entry.type, stage=entry.stage)
 
 

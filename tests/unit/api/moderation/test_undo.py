@@ -6,6 +6,8 @@ import pytest
 from PIL import Image
 
 from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.photo import Erasure
+from photo_pipeline.domain.removal.erasure import erased_photo
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pictures import save
 from support.recovery import takedown_recovery
@@ -206,3 +208,15 @@ async def test_recover_repeats_the_blocklist_entry_of_an_undo(site: FakeSite) ->
     await site.world.blocklist.remove(site.photo.id)
     await recover(site, backup)
     assert (await state(site))["blocklist"] == ["restored"]
+
+
+async def test_owners_erasure_removes_what_a_decision_has_replaced(site: FakeSite) -> None:
+    await act(site, "report approve reject")
+    photo = await site.world.photos.get(site.photo.id)
+    picture_hash = photo.version
+    assert picture_hash in photo.model_dump_json(include={"timeline"})
+
+    erased = erased_photo(photo, Erasure(job=1, by_owner=True))
+
+    assert picture_hash not in erased.model_dump_json()
+    assert erased.timeline[-1].reason == photo.moderation.reason
