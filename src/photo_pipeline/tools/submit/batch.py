@@ -16,7 +16,7 @@ from photo_pipeline.tools.client.connection import connected
 from photo_pipeline.tools.submit.output.saved import SaveFolder
 from photo_pipeline.tools.submit.privacy import has_ignored_private
 from photo_pipeline.tools.submit.progress import Phase, Progress
-from photo_pipeline.tools.submit.replacing import Replaced
+from photo_pipeline.tools.submit.replacing import ReplacedUpload
 from photo_pipeline.tools.submit.result import Ending, PhotoChange, SubmitResult
 from photo_pipeline.tools.submit.sources.fetching import Fetcher, open_fetcher
 from photo_pipeline.tools.submit.sources.sidecars import NamedSidecars
@@ -225,7 +225,7 @@ class _Batch:
             if isinstance(changed, SubmitResult):  # the update has failed
                 return changed
             if uploaded.repeated:
-                changed = changed or isinstance(uploaded, Replaced)
+                changed = changed or isinstance(uploaded, ReplacedUpload)
                 change = PhotoChange.UPDATED if changed else PhotoChange.UNCHANGED
 
         get_result = await_outcome if self.options.waits else confirm

@@ -34,7 +34,7 @@ class NotReplacedError(Exception):
         self.message = message
 
 
-class Replaced(Uploaded):
+class ReplacedUpload(Uploaded):
     """An earlier photo that has got the file as its new original."""
 
 
@@ -76,7 +76,7 @@ class Replacements:
         await service.replace(photo.id, exported.file.path, name=printable(exported.file.name))
         photo = await follow(service, photo.id, report)
         _require_new_file(photo, exported.sha256)
-        return Replaced(photo.id, "", repeated=True)
+        return ReplacedUpload(photo.id, "", repeated=True)
 
     async def find(self, service: Client, exported: ExportedFile) -> StatusDocument | None:
         """Return the only photo that matches the file, if any; raise NotReplacedError."""
