@@ -45,7 +45,7 @@ HIDDEN = {
     "PhotoEdit": "cover",
     "BatchDocument": "by",
     "Counts": "review dead_letters needs_operator",
-    "CallerDocument": "notice",
+    "CallerDocument": "notice view",
 }
 """Add a new field here, or to ``FIELDS`` if end users may see it."""
 HIDDEN_FACTS = {
