@@ -31,6 +31,7 @@ PRESETS = """
 [default]
 gate = "off"
 resize.sizes = [160, 320]
+resize.delivery = true
 watermark.renditions = ["320"]
 detect = false
 """
@@ -68,24 +69,36 @@ def space(space: Space, s3: S3Server, tmp_path: Path) -> Space:
 
 @dataclass(frozen=True)
 class Guest:
-    """A browser behind Varnish that has loaded all pictures of a share's only photo."""
+    """A browser behind Varnish that has loaded all files of a share's only photo."""
 
     share_id: str
     browser: Caller
     urls: Sequence[str]
+    download_link: str
 
     async def pictures(self) -> set[int]:
         """Return the statuses of the pictures. A redirect to S3 would outlive the share."""
         anybody = replace(self.browser, secret="")
         return {await anybody.status(url, allow_redirects=False) for url in self.urls}
 
+    async def download(self) -> int:
+        return await replace(self.browser, secret="").status(
+            self.download_link, allow_redirects=False
+        )
+
     async def has_photo(self) -> bool:
         listed = (await self.browser.json("/photos"))["items"]
         assert await self.pictures() in (({200},) if listed else ({403}, {410}))
+        assert await self.download() == (200 if listed else 404)
         return bool(listed)
 
     async def has_ended(self) -> bool:
-        return (await self.browser.status("/photos"), await self.pictures()) == (401, {403})
+        statuses = (
+            await self.browser.status("/photos"),
+            await self.pictures(),
+            await self.download(),
+        )
+        return statuses == (401, {403}, 404)
 
 
 @dataclass(frozen=True)
@@ -103,7 +116,9 @@ class Site:
         (photo,) = (await browser.json("/photos"))["items"]
         urls = [rendition["url"] for rendition in photo["renditions"]]
         urls.append(photo["srcset_auto"].split()[0])  # an on-demand size
-        guest = Guest(share_id, browser, urls)
+        order = {"share": share_id, "photos": {"ids": [self.photo_id]}}
+        link = await self.operator.json("/downloads", "POST", 201, json=order)
+        guest = Guest(share_id, browser, urls, link["url"])
         for _ in range(2):  # the second time, a cache would have the pictures
             assert await guest.has_photo()
         return guest
@@ -201,3 +216,4 @@ async def _end_shares(site: Site, space: Space, database: Database, keys: Path) 
     assert await site.operator.status("/owners/ada", "DELETE") == 202
     assert await site.cache.status(f"/photos?token={guest.browser.secret}") == 401
     assert await guest.pictures() <= {403, 410}
+    assert await guest.download() == 404

@@ -15,7 +15,10 @@ from photo_pipeline.api.access.end_users.owner_slots import Limit
 from photo_pipeline.api.endpoints.pictures import download_links
 from photo_pipeline.client import Client, RefusedError, SyncClient
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.storage.mongo.access import credentials
+from support import restricted_site
 from support.watermarked_site import WatermarkedSite, grey_photo, watermarked_site
 
 pytestmark = pytest.mark.mongodb
@@ -83,11 +86,15 @@ class Shoot:
 @pytest.fixture
 async def shoot() -> AsyncIterator[Shoot]:
     async with watermarked_site(PRESETS) as site:
-        shoot = Shoot(site, [], {})
-        for name in NAMES:
-            shoot.ids.append(await shoot.add(filename=name))
-        shoot.share = await shoot.new_share()
-        yield shoot
+        yield await new_shoot(site)
+
+
+async def new_shoot(site: WatermarkedSite) -> Shoot:
+    shoot = Shoot(site, [], {})
+    for name in NAMES:
+        shoot.ids.append(await shoot.add(filename=name))
+    shoot.share = await shoot.new_share()
+    return shoot
 
 
 async def test_link_needs_no_key_and_has_the_delivered_files(shoot: Shoot) -> None:
@@ -305,6 +312,7 @@ EVENTS: dict[str, tuple[Event, list[str] | None]] = {
     "ban": (request("PUT", "/owners/ada", max_per_day=0), None),
     "erasure": (request("DELETE", "/owners/ada"), None),
     "removed key": (remove_key, None),
+    "recover": (lambda shoot: shoot.site.services.stores.shares.remove_all(), None),
 }
 """What ends access, and the files that the link has afterwards, or None if it has ended."""
 
@@ -313,7 +321,33 @@ EVENTS: dict[str, tuple[Event, list[str] | None]] = {
 async def test_takedown_breaks_a_download_before_the_next_file(
     shoot: Shoot, monkeypatch: pytest.MonkeyPatch, name: str
 ) -> None:
-    event, remaining = EVENTS[name]
+    await check_download_breaks(shoot, monkeypatch, *EVENTS[name])
+
+
+@pytest.mark.parametrize(
+    ("action", "fields"),
+    [("hide", {}), ("reprocess", {"preset": "strict"}), ("reprocess", {"preset": "blurred"})],
+    ids=["hide", "gate", "blur"],
+)
+async def test_job_breaks_a_download_before_the_next_file(
+    monkeypatch: pytest.MonkeyPatch, action: str, fields: dict[str, str]
+) -> None:
+    presets = {name: table | {"resize": RESIZE} for name, table in restricted_site.PRESETS.items()}
+    plans = Plans(make_presets(presets, restricted_site.STAGES), restricted_site.STAGES)
+    async with restricted_site.restricted_site(monkeypatch, plans=plans) as site:
+
+        async def run_job(shoot: Shoot) -> None:
+            await site.key.start_job(action, {"ids": [shoot.ids[1]]}, **fields)
+            await site.settle()
+
+        shoot = await new_shoot(WatermarkedSite(site.world, site.services, site.key))
+        await check_download_breaks(shoot, monkeypatch, run_job, WITHOUT_SECOND)
+
+
+async def check_download_breaks(
+    shoot: Shoot, monkeypatch: pytest.MonkeyPatch, event: Event, remaining: list[str] | None
+) -> None:
+    """Let *event* happen after the first file of a download has been read."""
     url = await shoot.link()
     _, _, whole = await shoot.get(url)
     blobs = shoot.site.world.blobs
