@@ -326,7 +326,7 @@ async def test_takedown_breaks_a_download_before_the_next_file(
 
 @pytest.mark.parametrize(
     ("action", "fields"),
-    [("hide", {}), ("reprocess", {"preset": "strict"}), ("reprocess", {"preset": "blurred"})],
+    [("hide", {}), ("reprocess", {"to": "strict"}), ("reprocess", {"to": "blurred"})],
     ids=["hide", "gate", "blur"],
 )
 async def test_job_breaks_a_download_before_the_next_file(
@@ -352,12 +352,14 @@ async def check_download_breaks(
     _, _, whole = await shoot.get(url)
     blobs = shoot.site.world.blobs
     fetch = blobs.fetch
+    happening: list[asyncio.Future[None]] = []
 
     async def fetch_and_take_down(*read: Any) -> AsyncIterator[tuple[bytes, int]]:
         monkeypatch.setattr(blobs, "fetch", fetch)
         async for chunk in fetch(*read):
             yield chunk
-        await event(shoot)
+        happening.append(asyncio.ensure_future(event(shoot)))
+        await happening[0]
 
     monkeypatch.setattr(blobs, "fetch", fetch_and_take_down)
     received = bytearray()
@@ -366,6 +368,7 @@ async def check_download_breaks(
             async for chunk in response.content.iter_any():
                 received += chunk
 
+    await happening[0]  # its failure would break the connection too
     second_file = ZipFile(io.BytesIO(whole)).infolist()[1]
     assert whole[: second_file.header_offset].startswith(received)
     if remaining is None:
