@@ -11,11 +11,8 @@ from typing import Final
 
 from photo_pipeline.imaging.decode.out_of_memory import is_out_of_memory
 from photo_pipeline.imaging.scale import release_buffers
-from photo_pipeline.worker.sandbox.protocol import OUT_OF_MEMORY_STATUS
+from photo_pipeline.worker.sandbox.protocol import MAX_BUSY_GROWTH_BYTES, OUT_OF_MEMORY_STATUS
 
-# A busy process keeps more free memory than an idle one, because its next photo reuses that memory.
-# Getting it from the system again makes a JPEG of 24 megapixels take 40 % longer.
-MAX_BUSY_GROWTH_BYTES: Final = 192 << 20
 MAX_IDLE_GROWTH_BYTES: Final = 40 << 20
 IDLE_AFTER_S: Final = 5.0
 _LIBC: Final = ctypes.CDLL(None)

@@ -21,6 +21,9 @@ from photo_pipeline.running.memfd import create_memfd
 MAX_HEADER_BYTES: Final = 4 * 1024 * 1024  # facts are small; pictures travel as blobs
 MAX_REQUEST_BYTES: Final = 64 * 1024 * 1024  # a request's header may contain a preset's logos
 MAX_FILES: Final = 250  # unix(7): at most 253 descriptors per message
+MAX_BUSY_GROWTH_BYTES: Final = 192 << 20
+"""A busy child process keeps so much free memory, because its next photo reuses it. Getting it from
+the system again makes a JPEG of 24 megapixels take 40 % longer."""
 OUT_OF_MEMORY_STATUS: Final = 127
 """The exit status of a child process that has run out of memory. glibc exits with the same status
 if it cannot allocate thread-local storage."""
