@@ -19,8 +19,9 @@ except ModuleNotFoundError:
 Region = tuple[float, float, float, float]
 """Left, top, right and bottom, in pixels or in fractions of the picture."""
 
-PROBED_BYTES: Final = 32 << 20
-"""``_check_memory`` tests allocations from this size on, where mmap makes the test cheap."""
+LARGE_BYTES: Final = 32 << 20
+"""From this size on, the resampler's buffer is split into bands, or else its allocation tested."""
+BAND_ROWS: Final = 256  # Each band computes the filter's weights again, which takes a millisecond.
 
 REDUCING_GAP: Final = 3.0
 """When shrinking by more than six, Pillow first averages whole pixels, and leaves a factor of three
@@ -75,12 +76,39 @@ def shrink(
         resized = image.resize(size, by, (left, top, right, bottom))
         resized.info = {}  # the SIMD resampler copies no metadata either
         return resized
+    region = left, top, right, bottom
+    if image.mode != "RGBA" and _buffer_bytes(image, size) >= LARGE_BYTES:
+        return _resampled_in_bands(image, size, region, by)
+    return _resampled(image, size, region, by)
+
+
+def _resampled(
+    image: Image.Image, size: tuple[int, int], region: Region, by: Image.Resampling
+) -> Image.Image:
+    left, top, right, bottom = region
     crop_box = simd.CropBox(left, top, right - left, bottom - top)
     algorithm = simd.ResizeAlg.convolution(FILTERS[by])
-    options = simd.ResizeOptions(algorithm, crop_box=crop_box)
     _check_memory(image, size)
-    resized = Image.new(image.mode, size)
-    _resizer().resize_pil(image, resized, options)
+    resized = Image.new(image.mode, size, None)
+    _resizer().resize_pil(image, resized, simd.ResizeOptions(algorithm, crop_box=crop_box))
+    return resized
+
+
+def _resampled_in_bands(
+    image: Image.Image, size: tuple[int, int], region: Region, by: Image.Resampling
+) -> Image.Image:
+    """Resample with a small buffer. The filter reads beyond each band, so there are no seams.
+
+    This does not suit RGBA, because the resampler premultiplies the whole picture in each call.
+    """
+    left, top, right, bottom = region
+    width, height = size
+    scale = (bottom - top) / height
+    resized = Image.new(image.mode, size, None)
+    for first in range(0, height, BAND_ROWS):
+        end = min(first + BAND_ROWS, height)
+        band = left, top + first * scale, right, min(top + end * scale, bottom)
+        resized.paste(_resampled(image, (width, end - first), band, by), (0, first))
     return resized
 
 
@@ -98,12 +126,16 @@ def release_buffers() -> None:
 
 def _check_memory(image: Image.Image, size: tuple[int, int]) -> None:
     """Raise MemoryError if memory is short: the resampler would abort the process."""
-    premultiplied = image.width * image.height if image.mode == "RGBA" else 0
-    new_width, _ = size
-    # The resampler's intermediate pictures take up to 4 bytes per pixel.
-    needed = 4 * (new_width * image.height + premultiplied)
-    if needed >= PROBED_BYTES:
+    needed = _buffer_bytes(image, size)
+    if needed >= LARGE_BYTES:
         bytes(needed)  # a trial allocation
+
+
+def _buffer_bytes(image: Image.Image, size: tuple[int, int]) -> int:
+    """Return the size of the resampler's intermediate pictures. It scales the columns first."""
+    premultiplied = image.width * image.height if image.mode == "RGBA" else 0
+    _, new_height = size
+    return 4 * (image.width * new_height + premultiplied)
 
 
 @cache

@@ -1,9 +1,10 @@
 """Decode a file into an upright picture in sRGB or Display P3."""
 
+from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
 from PIL import Image, ImageChops
 from PIL.ImageFile import ImageFile
@@ -179,10 +180,12 @@ def _open(
 
     # Shrink first, so that colour conversion and rotation have fewer pixels to process.
     image = shrink(image, size, region)
+    info = source.info
+    del source  # frees the decoded pixels before the next steps make copies
     notes: tuple[Note, ...] = ()
     if not conversion:
-        notes = _profile_notes(source, image.mode)
-        image = to_gamut(image, source.info.get("icc_profile"), gamut)
+        notes = _profile_notes(info, image.mode)
+        image = to_gamut(image, info.get("icc_profile"), gamut)
     image = turned(orientation.upright(image, turn), edit)
     image = as_mode(image, "RGBA" if image.mode.endswith("A") else "RGB")
     image.info = {}
@@ -197,9 +200,9 @@ def _gamut(source: ImageFile, mode: str, *, wide_gamut: bool) -> Gamut:
     return fitting_gamut(source.info.get("icc_profile"), mode) if wide_gamut else Gamut.SRGB
 
 
-def _profile_notes(source: ImageFile, mode: str) -> tuple[Note, ...]:
-    profile = source.info.get("icc_profile")  # Pillow stores None for an incomplete profile
-    if "icc_profile" not in source.info or is_usable(profile or b"", mode):
+def _profile_notes(info: Mapping[Any, Any], mode: str) -> tuple[Note, ...]:
+    profile = info.get("icc_profile")  # Pillow stores None for an incomplete profile
+    if "icc_profile" not in info or is_usable(profile or b"", mode):
         return ()
     return (Note("profile_ignored", "The colour profile is damaged or does not match."),)
 

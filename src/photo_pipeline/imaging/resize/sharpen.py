@@ -1,18 +1,20 @@
 """Sharpen a photograph that has been scaled down.
 
 Pillow's ``UnsharpMask`` sharpens each colour separately, which adds colour noise. Its ``Kernel``
-skips the outermost pixels, and is slower than these sums.
+skips the outermost pixels. Both that and ``ImageChops.add`` are slower than these sums.
 """
 
 from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
-from PIL import Image, ImageChops
+from PIL import Image
 
 _BLUR_WEIGHT: Final = 16  # the sum of the weights in ``_blurred``
-_BAND_ROWS: Final = 32  # sharpening in bands keeps the arrays small
-_NO_CHANGE: Final = 128  # a picture has no negative values, so the changes have this offset
+_BAND_ROWS: Final = 64  # sharpening in bands keeps the arrays small
+_MAX_CHANGE: Final = 127
+_EACH_COLOUR: Final = np.array([1, 1, 1, 0], np.uint8).view(np.uint32)
+"""Multiplying by this copies a level into the red, green and blue bytes of an RGBA pixel."""
 
 
 def sharpen(image: Image.Image, amount: float, scale: float) -> Image.Image:
@@ -28,28 +30,47 @@ def sharpen(image: Image.Image, amount: float, scale: float) -> Image.Image:
     if strength <= 0:
         return image
     width, height = image.size
-    sharpened = Image.new(image.mode, image.size)
+    sharpened = Image.new(image.mode, image.size, None)
     for top in range(0, height, _BAND_ROWS):
         bottom = min(top + _BAND_ROWS, height)
         above = min(top, 1)  # the band needs its neighbouring rows
-        band = _sharpened(image.crop((0, top - above, width, min(bottom + 1, height))), strength)
-        sharpened.paste(band.crop((0, above, width, above + bottom - top)), (0, top))
+        band = image.crop((0, top - above, width, min(bottom + 1, height)))
+        pixels = _added(_four_channels(band), _changes(band, strength))
+        sharpened.paste(Image.fromarray(pixels[above : above + bottom - top]), (0, top))
     return sharpened
 
 
-def _sharpened(image: Image.Image, strength: float) -> Image.Image:
+def _four_channels(image: Image.Image) -> NDArray[np.uint8]:
+    """Return the pixels as Pillow stores them: an RGB pixel has a fourth byte without meaning."""
+    data = image.tobytes("raw", "RGBA" if image.mode == "RGBA" else "RGBX")
+    return np.frombuffer(data, np.uint8).reshape(image.height, image.width, 4)
+
+
+def _changes(image: Image.Image, strength: float) -> NDArray[np.int16]:
+    """Return by how many levels each pixel becomes lighter."""
     lightness = np.asarray(image.convert("L"), np.int16)
     detail = lightness * _BLUR_WEIGHT - _blurred(lightness)
     if image.mode == "RGBA":
         alpha = np.asarray(image.getchannel("A"), np.int16)
         detail *= _blurred(alpha) == 255 * _BLUR_WEIGHT
     changes = detail * np.float32(strength / _BLUR_WEIGHT)
-    changes += _NO_CHANGE + 0.5  # the conversion to integers rounds down
-    changes.clip(0, 255, out=changes)
-    mask = Image.fromarray(changes.astype(np.uint8)).convert(image.mode)
-    if image.mode == "RGBA":
-        mask.putalpha(_NO_CHANGE)
-    return ImageChops.add(image, mask, offset=-_NO_CHANGE)
+    return np.rint(changes, out=changes).astype(np.int16)
+
+
+def _added(pixels: NDArray[np.uint8], changes: NDArray[np.int16]) -> NDArray[np.uint8]:
+    """Add *changes* to the colours of RGBA *pixels*, within 0 to 255.
+
+    Calculating in bytes, with arrays of one shape, is several times as fast as broadcasting.
+    """
+    lighter = _in_each_colour(changes.clip(0, _MAX_CHANGE))
+    darker = _in_each_colour((-changes).clip(0, _MAX_CHANGE))
+    pixels = np.minimum(pixels, 255 - lighter) + lighter
+    return np.maximum(pixels, darker) - darker
+
+
+def _in_each_colour(levels: NDArray[np.int16]) -> NDArray[np.uint8]:
+    packed = levels.astype(np.uint32) * _EACH_COLOUR
+    return packed[..., np.newaxis].view(np.uint8)
 
 
 def _blurred(values: NDArray[np.int16]) -> NDArray[np.int16]:
