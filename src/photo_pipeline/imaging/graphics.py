@@ -4,19 +4,18 @@ Lossy formats store colour at half the resolution. That is invisible in photogra
 coloured text and thin lines dark and smudged.
 """
 
-from functools import reduce
 from typing import Final
 
 import numpy as np
 from numpy.typing import NDArray
-from PIL import Image, ImageChops, ImageFilter
+from PIL import Image
 
 from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import AUTO, Encoding
 from photo_pipeline.domain.stage import Picture
 from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.encode import NO_FIELDS, ExactEncoding, Fields, encode
-from photo_pipeline.imaging.modes import is_transparent, without_hidden_colours
+from photo_pipeline.imaging.modes import as_mode, is_transparent, without_hidden_colours
 from photo_pipeline.moved_names import forward_moved_names
 
 forward_moved_names(__name__)
@@ -48,7 +47,12 @@ LARGE_BYTES: Final = 65_536
 MAX_LARGE_RATIO: Final = 3
 """A transparent graphic is lossless, unless the file exceeds both LARGE_BYTES and MAX_LARGE_RATIO
 times the size of a lossy WebP. Such a picture is mostly a photograph."""
-_ROUNDED: Final = [round(level / 17) * 17 for level in range(256)]  # 16 levels, from 0 to 255
+BAND_ROWS: Final = 8
+BAND_INTERVAL: Final = 64  # The size of a lossless file is estimated from a band every 64 rows.
+MIN_ESTIMATED_ROWS: Final = 1024  # A lower picture has too few bands.
+
+SHADE_STEP: Final = 17  # gives 16 levels, from 0 to 255
+CONTRAST_SIDE: Final = 7  # A pixel's contrast is its difference from the mean of such a square.
 
 
 def is_graphic(image: Image.Image) -> bool:
@@ -93,21 +97,36 @@ def _with_fewer_shades(image: Image.Image) -> Image.Image:
     this near-lossless, but Pillow has no option for it.
     """
     image = without_hidden_colours(image)
-    rounded = image.point(_ROUNDED * len(image.mode))
-    error = _largest_differences(image, rounded)
-    contrast = _largest_differences(image, image.filter(ImageFilter.BoxBlur(3)))
+    rounded_channels = []
+    error = contrast = np.zeros((image.height, image.width), np.int16)  # in the worst channel
+    for channel in image.split():
+        levels = np.asarray(channel, np.int16)
+        rounded = (levels + SHADE_STEP // 2) // SHADE_STEP * SHADE_STEP
+        error = np.maximum(error, np.abs(levels - rounded))
+        contrast = np.maximum(contrast, np.abs(levels - _local_mean(levels)))
+        rounded_channels.append(Image.fromarray(rounded.astype(np.uint8)))
     # Pack each pixel into one integer, so that whole colours can be compared.
-    colours = np.asarray(image.convert("RGBA")).view(np.uint32)[..., 0]
+    colours = np.asarray(as_mode(image, "RGBA")).view(np.uint32)[..., 0]
     keep = error > contrast
     for shift in (1, -1):  # a pixel is flat if it equals both neighbours on one side
         keep |= (colours == np.roll(colours, shift, 0)) & (colours == np.roll(colours, shift, 1))
-    return Image.composite(image, rounded, Image.fromarray(keep))
+    result = Image.merge(image.mode, rounded_channels)
+    result.paste(image, mask=Image.fromarray(keep))
+    return result
 
 
-def _largest_differences(one: Image.Image, other: Image.Image) -> NDArray[np.uint8]:
-    """Return for each pixel the difference of the channel that differs most."""
-    bands = ImageChops.difference(one, other).split()
-    return reduce(np.maximum, map(np.asarray, bands))  # without a copy that stacks the bands
+def _local_mean(levels: NDArray[np.int16]) -> NDArray[np.int16]:
+    """Average the square around each pixel. Pillow's ``BoxBlur`` takes five times as long."""
+    height, width = levels.shape
+    padded = np.pad(levels, CONTRAST_SIDE // 2, mode="edge")
+    area = CONTRAST_SIDE**2
+    columns = np.zeros_like(padded[:height])
+    total = np.full_like(levels, area // 2)  # so that the division rounds to the nearest level
+    for top in range(CONTRAST_SIDE):
+        columns += padded[top : top + height]
+    for left in range(CONTRAST_SIDE):
+        total += columns[:, left : left + width]
+    return total // area
 
 
 def encode_graphic(
@@ -136,15 +155,30 @@ def encode_graphic(
     is_small_png = default_picture.format == "png" and len(default_picture.data) <= SMALL_BYTES
     if not may_be_lossless or is_small_png or max(image.size) > FORMATS["webp"].max_side:
         return default_picture
-    pixels = _with_fewer_shades(image) if scaled else image
     exact_webp = exact_encoding.model_copy(update={"format": "webp"})
+    max_bytes = MAX_LOSSLESS_RATIO * len(default_picture.data)
+    # In a screenshot with a photograph, the lossless file is slow to make, and often too large.
+    is_estimated = default_picture.format != "png" and image.height >= MIN_ESTIMATED_ROWS
+    if is_estimated and _estimated_bytes(image, exact_webp, scaled=scaled) > max_bytes:
+        return default_picture
+    pixels = _with_fewer_shades(image) if scaled else image
     lossless = encode(name, pixels, exact_webp, fields, gamut)
     if default_picture.format == "png" and len(lossless.data) > LARGE_BYTES:
         lossy = encode_photo(name, image, encoding, fields, gamut)
         if len(lossless.data) > MAX_LARGE_RATIO * len(lossy.data):
             return lossy
-    is_small_enough = len(lossless.data) <= MAX_LOSSLESS_RATIO * len(default_picture.data)
-    return lossless if is_small_enough else default_picture
+    return lossless if len(lossless.data) <= max_bytes else default_picture
+
+
+def _estimated_bytes(image: Image.Image, encoding: Encoding, *, scaled: bool) -> float:
+    """Estimate the size of a lossless file from some bands, usually to within a fifth."""
+    tops = range(BAND_INTERVAL // 2, image.height - BAND_ROWS, BAND_INTERVAL)
+    sample = Image.new(image.mode, (image.width, len(tops) * BAND_ROWS))
+    for index, top in enumerate(tops):
+        band = image.crop((0, top, image.width, top + BAND_ROWS))
+        sample.paste(band, (0, index * BAND_ROWS))
+    pixels = _with_fewer_shades(sample) if scaled else sample
+    return len(encode("", pixels, encoding).data) * image.height / sample.height
 
 
 def encode_photo(
