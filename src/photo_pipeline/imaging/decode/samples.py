@@ -7,20 +7,16 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 from PIL.ImageFile import ImageFile
-from PIL.TiffImagePlugin import PLANAR_CONFIGURATION, TiffImageFile
+from PIL.TiffImagePlugin import TiffImageFile
 
 from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.imaging.decode.playback import is_playable
-from photo_pipeline.imaging.decode.readers.tiff import PLANAR, is_negative
+from photo_pipeline.imaging.decode.readers.deep_tiff import tiff_values
+from photo_pipeline.imaging.decode.readers.tiff import is_negative
 from photo_pipeline.imaging.modes import GREY_MODES, WHITE_16_BIT, WIDE_MODES, white_value
 
-SWAPPED: Final = {
-    "RGB;16N": "RGB;16B", "RGB;16L": "RGB;16B", "RGB;16B": "RGB;16L",
-    "RGBA;16N": "RGBA;16B", "RGBA;16L": "RGBA;16B", "RGBA;16B": "RGBA;16L",
-}  # fmt: skip
-"""Maps Pillow's 16-bit raw modes to the opposite byte order. Pillow keeps only the high byte of a
-value, so decoding in the opposite order gives the low byte. N (native) is little-endian."""
-GREY_AND_ALPHA: Final = "LA;16B"  # a raw mode of PNG, which has no opposite in Pillow
+DEEP_COLOUR: Final = ("RGB;16", "RGBA;16")  # Pillow's raw modes, without their byte order
+GREY_AND_ALPHA: Final = "LA;16B"  # a raw mode of PNG
 PLAIN_MODES: Final = frozenset({"L", "LA", "RGB", "RGBA"})
 BAND_PIXELS: Final = 1 << 16  # How many pixels are copied or converted at once, to save memory.
 
@@ -67,9 +63,7 @@ def is_deep(source: ImageFile) -> bool:
         return True
     if isinstance(source, DeepFile):
         return source.bit_depth > 8 and source.mode in PLAIN_MODES  # noqa: PLR2004
-    if isinstance(source, TiffImageFile) and source.tag_v2.get(PLANAR_CONFIGURATION) == PLANAR:
-        return False  # Pillow ignores the swapped byte order
-    return _raw_mode(source) in {*SWAPPED, GREY_AND_ALPHA}
+    return _raw_mode(source).startswith((*DEEP_COLOUR, GREY_AND_ALPHA))
 
 
 def colour_mode(source: ImageFile) -> str:
@@ -84,12 +78,15 @@ def deep_samples(source: ImageFile, data: bytes) -> Samples:
         return Samples(_grey_values(reopened(data)), bits=16)
     if isinstance(source, DeepFile):
         return Samples(np.atleast_3d(source.decode_values(data)), source.bit_depth)
+    if isinstance(source, TiffImageFile):
+        return Samples(tiff_values(source, data), bits=16)
     raw_mode = _raw_mode(source)
     if raw_mode == GREY_AND_ALPHA:  # four bytes a pixel, which RGBA leaves as they are
         return Samples(np.asarray(_decoded_as(data, "RGBA")).view(">u2"), bits=16)
+    # Pillow keeps only the high byte of a PNG's value, or the low byte in the opposite byte order.
     values = np.zeros((source.height, source.width, len(source.mode)), np.uint16)
     _append_bytes(values, _decoded_as(data, raw_mode))
-    _append_bytes(values, _decoded_as(data, SWAPPED[raw_mode]))
+    _append_bytes(values, _decoded_as(data, f"{source.mode};16L"))
     return Samples(values, bits=16)
 
 
@@ -124,19 +121,14 @@ def _append_bytes(values: NDArray[np.uint16], image: Image.Image) -> None:
         values[top:bottom] |= np.asarray(image.crop(box))
 
 
-def _decoder_arguments(source: ImageFile) -> tuple[object, ...]:
-    arguments = source.tile[0].args if source.tile else None
-    return arguments if isinstance(arguments, tuple) else (arguments,)
-
-
 def _raw_mode(source: ImageFile) -> str:
     """Return Pillow's name for the layout of the file's pixels."""
-    return str(_decoder_arguments(source)[0])
+    arguments = source.tile[0].args if source.tile else None
+    return str(arguments[0] if isinstance(arguments, tuple) else arguments)
 
 
 def _decoded_as(data: bytes, raw_mode: str) -> Image.Image:
     source = reopened(data)
-    _, *others = _decoder_arguments(source)
-    source.tile = [source.tile[0]._replace(args=(raw_mode, *others))]
+    source.tile = [source.tile[0]._replace(args=raw_mode)]
     source.load()
     return source

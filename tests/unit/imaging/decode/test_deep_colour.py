@@ -4,18 +4,22 @@ import io
 import struct
 import zlib
 from functools import partial
+from typing import Any
 
 import imagecodecs
 import numpy as np
 import pillow_heif
 import pytest
 from PIL import Image
+from PIL.TiffImagePlugin import STRIPOFFSETS
 
+from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.cielab import LINEAR
 from photo_pipeline.imaging.decode.colour import to_srgb
 from photo_pipeline.imaging.decode.colour_spaces import icc_profiles
 from photo_pipeline.imaging.decode.colour_spaces.icc_curves import apply_curve
 from photo_pipeline.imaging.decode.opening import open_noted
+from photo_pipeline.imaging.decode.orientation import upright
 from support.pictures import save
 
 SRGB, BT2020 = 1, 9
@@ -61,6 +65,19 @@ def jpeg_xl(values: np.ndarray) -> bytes:
     return bytes(imagecodecs.jpegxl_encode(scaled(values), lossless=True, effort=1))
 
 
+def tiff(values: np.ndarray, **options: Any) -> bytes:
+    options |= {"photometric": "rgb", "iccprofile": LINEAR_PROFILE}
+    return bytes(imagecodecs.tiff_encode(scaled(values), **options))
+
+
+def planar_tiff(values: np.ndarray) -> bytes:
+    return tiff(np.moveaxis(values, 2, 0).copy(), planarconfig="separate")
+
+
+def tiled_tiff(values: np.ndarray) -> bytes:
+    return tiff(values, tile=(16, 16), compression="deflate", predictor=True, byteorder=">")
+
+
 def grey_tiff(values: np.ndarray) -> bytes:
     return save(Image.fromarray(scaled(values)), "TIFF", icc_profile=GREY_PROFILE)
 
@@ -75,6 +92,8 @@ FILES = [
     *((heic, mode) for mode in ("L", "RGB", "RGBA")),
     *((write, "L") for write in (grey_png, grey_tiff, float_tiff)),
     (grey_png, "LA"),
+    *((write, "RGB") for write in (tiff, planar_tiff, tiled_tiff)),
+    (partial(tiff, extrasample="unassalpha"), "RGBA"),
 ]
 
 
@@ -88,14 +107,23 @@ def test_linear_light_has_no_bands(write, mode: str) -> None:
     assert opened.notes == ()
 
 
-def test_sideways_tiff_is_turned() -> None:
-    values = scaled(np.dstack([LIGHT] * 3))
-    data = bytes(imagecodecs.tiff_encode(values, iccprofile=LINEAR_PROFILE))
+@pytest.mark.parametrize("turn", range(1, 9))
+def test_tiff_is_turned(turn: int) -> None:
+    levels = (LEVELS + np.arange(16)[:, None]).astype(np.uint8)
+    data = tiff(np.dstack([LINEAR[levels]] * 3))
     # imagecodecs writes no orientation, so that replaces a tag which has its default value.
     planar_configuration = struct.pack("<HHIH", 284, 3, 1, 1)
-    orientation = struct.pack("<HHIH", 274, 3, 1, 6)
+    orientation = struct.pack("<HHIH", 274, 3, 1, turn)
     shown = np.asarray(open_noted(data.replace(planar_configuration, orientation)).image, int)
-    assert np.abs(shown[..., 0] - np.rot90(LEVELS, -1)).max() <= 1
+    assert np.abs(shown[..., 0] - upright(Image.fromarray(levels), turn)).max() <= 1
+
+
+def test_tiff_without_all_its_pixels_is_refused() -> None:
+    data = tiff(np.dstack([LIGHT] * 3))
+    (offset,) = Image.open(io.BytesIO(data)).tag_v2[STRIPOFFSETS]
+    entry = partial(struct.pack, "<HHII", STRIPOFFSETS, 4, 1)
+    with pytest.raises(UnreadableImageError):
+        open_noted(data.replace(entry(offset), entry(len(data) - 100)))
 
 
 @pytest.mark.parametrize(

@@ -108,9 +108,9 @@ def open_any_tiff(source: IO[bytes], plugin: type[Tiff] = Tiff) -> TiffImageFile
     if bits != DEEP_BITS or image.mode not in DEEP_GREY_MODES.values():
         return image
     # Imported here, so that the API, which reads only headers, does not load NumPy.
-    deep_grey = import_module("photo_pipeline.imaging.decode.readers.deep_grey_tiff")
+    deep_tiff = import_module("photo_pipeline.imaging.decode.readers.deep_tiff")
     source.seek(0)
-    return open_tiff(source, deep_grey.DeepGreyTiff)
+    return open_tiff(source, deep_tiff.DeepGreyTiff)
 
 
 def is_negative(image: object) -> bool:
