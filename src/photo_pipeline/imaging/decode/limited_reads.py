@@ -9,7 +9,8 @@ from typing import IO, Any, Final
 from photo_pipeline.errors import UnreadableImageError
 
 MAX_READS: Final = 100_000
-"""Enough for any real file: a 100 MB PNG has about 12,000 chunks, the most of any format."""
+"""A part takes one to four reads, so a file may always have 24,000 parts. A PNG's chunks of pixels
+take one read each: a file of 300 MB has about 37,000, the most of any format."""
 
 
 class LimitedReads:
@@ -31,7 +32,7 @@ class LimitedReads:
         self._left -= 1
         if self._left < 0:
             raise UnreadableImageError(
-                f"The image cannot be read: it has too many parts (limit {MAX_READS})."
+                f"The image cannot be read: it has too many parts (over {MAX_READS} reads)."
             )
         return self._file.read(size)
 

@@ -12,7 +12,7 @@ from photo_pipeline.errors import TooManyPixelsError, UnreadableImageError
 from photo_pipeline.imaging.containers.blocks import MAX_DEPTH
 from photo_pipeline.imaging.decode.animation import frame_count
 from photo_pipeline.imaging.decode.limited_reads import MAX_READS
-from photo_pipeline.imaging.decode.opening import displayed_size
+from photo_pipeline.imaging.decode.opening import displayed_size, open_noted
 from photo_pipeline.imaging.decode.probe import Probe, probe
 from photo_pipeline.imaging.decode.readers.gif import MAX_FRAMES
 from photo_pipeline.imaging.decode.readers.jpeg import MAX_SCANS
@@ -58,12 +58,23 @@ def with_parts(format_: str, count: int) -> bytes:
 @pytest.mark.slow
 @pytest.mark.parametrize("format_", ["TIFF", "JPEG", "PNG", "GIF", "JPEG2000"])
 def test_a_header_of_too_many_parts_is_refused(format_: str) -> None:
-    assert f"too many parts (limit {MAX_READS})" in refused_early(with_parts(format_, PARTS))
+    assert f"too many parts (over {MAX_READS} reads)" in refused_early(with_parts(format_, PARTS))
 
 
 @pytest.mark.parametrize("format_", ["JPEG", "PNG", "GIF", "JPEG2000"])
 def test_a_header_may_have_thousands_of_parts(format_: str) -> None:
     assert accepted(with_parts(format_, 10_000)).width == GREY.width
+
+
+@pytest.mark.slow
+def test_the_documented_number_of_parts_is_decoded() -> None:
+    """Segments and chunks with content take the most reads, and only in the worker."""
+    jpeg = save(GREY, "JPEG")
+    png = save(GREY, "PNG")
+    text = b"tEXtkey\0text"
+    chunk = struct.pack(">I", len(text) - 4) + text + struct.pack(">I", zlib.crc32(text))
+    assert open_noted(jpeg[:2] + b"\xff\xfe\0\3a" * 24_000 + jpeg[2:]).image.size == GREY.size
+    assert open_noted(png[:33] + chunk * 24_000 + png[33:]).image.size == GREY.size
 
 
 @pytest.mark.slow
