@@ -26,6 +26,7 @@ from functools import partial
 from itertools import cycle, product
 from pathlib import Path
 from statistics import mean
+from types import MappingProxyType
 from typing import Any, Final, NamedTuple, TypeVar
 
 import numpy as np
@@ -65,7 +66,7 @@ class Case(NamedTuple):
 
     title: str
     files: Sequence[bytes]
-    parameters: Parameters = {}
+    parameters: Parameters = MappingProxyType({})
 
 
 def make_screenshot(size: tuple[int, int], inset: Image.Image, font_size: int) -> bytes:
@@ -239,7 +240,7 @@ def measure_in_process(source: Path, case: Case, rounds: int) -> dict[str, Any]:
         paths = [Path(folder, str(number)) for number in range(len(case.files))]
         for path, data in zip(paths, case.files, strict=True):
             path.write_bytes(data)
-        options = ["--rounds", str(rounds), "--preset", json.dumps(case.parameters)]
+        options = ["--rounds", str(rounds), "--preset", json.dumps(dict(case.parameters))]
         command = [sys.executable, __file__, *options, *map(str, paths)]
         return dict(json.loads(subprocess.check_output(command, env=os.environ | environment)))
 

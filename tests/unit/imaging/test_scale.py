@@ -112,6 +112,19 @@ def test_every_instruction_set_gives_the_same_bytes(
     assert len(found) == 1
 
 
+@needs_simd
+@pytest.mark.parametrize("mode", ["L", "RGB", "CMYK"])
+@pytest.mark.parametrize("region", [None, (3.5, 2.25, 1300.0, 1000.75)])
+def test_bands_have_no_seams(
+    mode: str, region: scale.Region | None, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    image = in_mode(mode)
+    size = 701, 2 * scale.BAND_ROWS + 1
+    whole = np.asarray(shrink(image, size, region), np.int16)
+    monkeypatch.setattr(scale, "LARGE_BYTES", 0)
+    assert np.abs(whole - np.asarray(shrink(image, size, region))).max() <= 1
+
+
 def test_equal_sizes_are_not_resampled() -> None:
     assert shrink(PHOTO, PHOTO.size) is PHOTO
     cut = shrink(PHOTO, (100, 50), (10, 20, 110, 70))
