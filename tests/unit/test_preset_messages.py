@@ -33,7 +33,8 @@ def error_of(settings: Settings) -> str:
 def test_unknown_key_lists_and_suggests_no_internal_key(tmp_path: Path) -> None:
     message = error_of(shop(tmp_path, 'resize.aspect_ratio = "16:9"'))
     allowed = (
-        "focal_point, hdr, metadata, quality, renditions, sharpen, sizes, tolerance, wide_gamut"
+        "delivery, focal_point, hdr, metadata, quality, renditions, sharpen, sizes, tolerance, "
+        "wide_gamut"
     )
     assert message.endswith(f"shop.resize.aspect_ratio: unknown key (allowed: {allowed})")
 

@@ -63,7 +63,7 @@ class ShareDocument(BaseModel):
 
     id: str = Field(description="Names the share, for example to close it. It opens nothing.")
     token: str = Field(description="Opens `GET /photos` for the share's photos.")
-    expires_at: datetime
+    expires_at: datetime = Field(description="When the share ends, unless it is closed earlier.")
 
 
 @Endpoint("POST /shares", READ, OWNERS)

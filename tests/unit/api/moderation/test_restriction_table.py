@@ -280,7 +280,7 @@ FIELDS = {
         texts_dropped_at former_originals texts_version picture_texts_version claims_version
         taken_down_at swapped_after report_kinds counted_references was_rejected deletion_job
         deleted_again_at preservation erasure filename format content_type bytes sha256 width
-        height original""",
+        height original decoder_version rating""",
     ),
     PhotoEdit: ("crop cover", "flip rotate"),
     Preset: (
