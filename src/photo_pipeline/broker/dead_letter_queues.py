@@ -1,12 +1,13 @@
 """Remove messages from dead-letter queues after they were replayed or discarded."""
 
 import asyncio
-from collections.abc import Collection
+from collections.abc import AsyncGenerator, Collection
+from contextlib import aclosing
 from dataclasses import dataclass
 from typing import Final
 
 import structlog
-from aio_pika.abc import AbstractChannel
+from aio_pika.abc import AbstractChannel, AbstractIncomingMessage
 
 from photo_pipeline.broker.connection import amqp_errors, connected
 from photo_pipeline.broker.topology import Names
@@ -14,10 +15,7 @@ from photo_pipeline.domain.dead_letters.case_file import case_id
 
 log = structlog.get_logger()
 
-MAX_MESSAGES: Final = 5000
-"""A removal scans at most this many messages, so that the user does not wait too long. Later
-messages stay in the queue, and can be found once the messages before them are removed."""
-
+BATCH_SIZE: Final = 1000
 TIMEOUT_S: Final = 15.0  # for each request, because a repeated scan starts from the beginning
 
 
@@ -72,18 +70,38 @@ class DeadLetterQueues:
     async def _scan(self, channel: AbstractChannel, key: str, wanted_ids: set[str]) -> set[str]:
         """Acknowledge the wanted messages, and return their ids.
 
-        RabbitMQ requeues all other messages in order when the channel closes.
+        RabbitMQ requeues all other messages when the channel closes.
         """
-        queue = await channel.get_queue(self._names.dead_queue(key), ensure=False)
-        remaining_ids = set(wanted_ids)
-        for _ in range(MAX_MESSAGES):
-            if not remaining_ids:
-                break
-            message = await queue.get(fail=False, timeout=TIMEOUT_S)
-            if message is None:
-                break
-            id_ = case_id(key, message.message_id, message.body)
-            if id_ in remaining_ids:
-                await message.ack()
-                remaining_ids.discard(id_)
-        return wanted_ids - remaining_ids
+        found: dict[str, AbstractIncomingMessage] = {}
+        async with aclosing(_read(channel, self._names.dead_queue(key))) as messages:
+            async for message in messages:
+                id_ = case_id(key, message.message_id, message.body)
+                if id_ in wanted_ids:
+                    found[id_] = message
+                if len(found) == len(wanted_ids):
+                    break
+        for message in found.values():
+            await message.ack()
+        return set(found)
+
+
+async def _read(
+    channel: AbstractChannel, queue_name: str
+) -> AsyncGenerator[AbstractIncomingMessage, None]:
+    """Yield all messages of a queue. The caller must not settle any before it stops reading.
+
+    A consumer gets messages much faster than ``get``, but cannot tell that the queue is empty. So
+    ``get`` finds out how many messages follow, and the prefetch gives a consumer just that many.
+    """
+    queue = await channel.get_queue(queue_name, ensure=False)
+    inbox = asyncio.Queue[AbstractIncomingMessage]()
+    while first := await queue.get(fail=False, timeout=TIMEOUT_S):
+        yield first
+        if count := min(first.message_count or 0, BATCH_SIZE):
+            await channel.set_qos(prefetch_count=count, timeout=TIMEOUT_S)
+            consumer_tag = await queue.consume(inbox.put, timeout=TIMEOUT_S)
+            for _ in range(count):
+                async with asyncio.timeout(TIMEOUT_S):
+                    message = await inbox.get()
+                yield message
+            await queue.cancel(consumer_tag, timeout=TIMEOUT_S)

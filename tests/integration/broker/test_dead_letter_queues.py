@@ -119,15 +119,26 @@ async def test_a_cancelled_scan_loses_no_other_removal(dead: Dead) -> None:
     assert await until(lambda: dead.bodies(dead.names.dead_queue("first"))) == [b"body 0"]
 
 
-async def test_dead_letters_beyond_the_scan_depth_stay(
+async def test_a_scan_reads_batches_to_the_end_of_the_queue(
     dead: Dead, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.broker.dead_letter_queues.MAX_MESSAGES", 2)
-    ids = [await dead.bury(f"body {number}".encode()) for number in range(4)]
-    assert await dead.queues.remove_dead_messages("first", ids[3:]) == 0
-    assert await dead.queues.remove_dead_messages("first", ids) == 2
-    remaining = await until(lambda: dead.bodies(dead.names.dead_queue("first")))
-    assert remaining == [b"body 2", b"body 3"]
+    monkeypatch.setattr("photo_pipeline.broker.dead_letter_queues.BATCH_SIZE", 2)
+    bodies = [f"body {number}".encode() for number in range(11)]
+    ids = [await dead.bury(body) for body in bodies]
+    assert await dead.queues.remove_dead_messages("first", [*ids[::2], "nothing"]) == 6
+
+    async def all_back() -> bool:
+        return await dead.count() == 5
+
+    assert await until(all_back)
+    assert sorted(await dead.bodies(dead.names.dead_queue("first"))) == bodies[1::2]
+
+
+async def test_a_dead_letter_behind_thousands_is_removed(dead: Dead) -> None:
+    for _ in range(11):
+        await asyncio.gather(*(dead.bury(b"other") for _ in range(500)))
+    last_id = await dead.bury(b"last")
+    assert await dead.queues.remove_dead_messages("first", [last_id]) == 1
 
 
 def _dry_run(seconds: float) -> DryRunMessage:

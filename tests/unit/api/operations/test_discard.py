@@ -1,21 +1,25 @@
 """Discarding a group of dead letters, in as many requests as it takes."""
 
+from datetime import timedelta
+
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.endpoints.dead_letters import discard
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.dead_letters.case_file import CaseState
+from photo_pipeline.domain.photo import utc_now
 from support.api import api_over
 from support.fakes.dead_letters import died, make_case
 from support.pipeline import World, make_photo
 
 
-async def test_a_group_is_discarded_and_others_stay(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_group_is_discarded_oldest_first(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(discard, "MAX_DISCARDED", 2)
     app = api_over(World())
     store = app[SERVICES].stores.dead_letters
-    group = [make_case(make_photo()) for _ in range(3)]
+    times = [utc_now() + timedelta(seconds=number) for number in range(3)]
+    group = [make_case(make_photo(), at=at) for at in times]
     other = make_case(make_photo(), headers=died("another_error"))
     for case in (*group, other):
         await store.file(case)
@@ -27,7 +31,7 @@ async def test_a_group_is_discarded_and_others_stay(monkeypatch: pytest.MonkeyPa
                 result = await response.json()
             assert result["more"] is more
             discarded += result["discarded"]
-    assert sorted(discarded) == sorted(case.id for case in group)
+    assert discarded == [case.id for case in group]
     assert {(await store.get(case.id)).state for case in group} == {CaseState.DISCARDED}
     assert (await store.get(other.id)).state is CaseState.OPEN
 

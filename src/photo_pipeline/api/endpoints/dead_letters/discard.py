@@ -68,8 +68,11 @@ async def discard_dead_letters(request: web.Request) -> web.Response:
     case_ids = list(body.ids)
     if body.fingerprint:
         selection = CaseSelection(state=CaseState.OPEN, fingerprint=body.fingerprint)
-        # One extra case shows that there are more.
-        case_ids = [case.id for case in await store.page(selection, MAX_DISCARDED + 1)]
+        # The oldest messages are at the head of their queue, where a scan begins.
+        async for case in store.oldest(selection):
+            case_ids.append(case.id)
+            if len(case_ids) > MAX_DISCARDED:  # one extra case shows that there are more
+                break
     entry = CaseEntry(at=utc_now(), action=CaseState.DISCARDED)
     closed_cases = await store.close_all(case_ids[:MAX_DISCARDED], entry)
     log.info("dead_letters.discarded", fingerprint=body.fingerprint, count=len(closed_cases))
@@ -87,7 +90,7 @@ API_DOCS[discard_dead_letter] = EndpointDoc(
 )
 API_DOCS[discard_dead_letters] = EndpointDoc(
     "Close the open dead letters with this `fingerprint` and remove their messages from "
-    f"RabbitMQ: at most {MAX_DISCARDED}, newest first. Repeat the request while `more` is true. "
+    f"RabbitMQ: at most {MAX_DISCARDED}, oldest first. Repeat the request while `more` is true. "
     "Instead of a fingerprint, send that many `ids`; `discarded` omits the unknown and replayed "
     "ones. The photos do not change.",
     body=json_body(DiscardBody, MAX_BODY_BYTES, a_group=documents.GROUP),

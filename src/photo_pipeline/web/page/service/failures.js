@@ -24,6 +24,7 @@ export async function discardGroup({ fingerprint, last_died_at: lastDiedAt }) {
   const { items } = await readItems("/dead", { fingerprint }, Infinity);
   const ids = items.filter(({ died_at: at }) => Date.parse(at) <= Date.parse(lastDiedAt)).map(({ id }) => id);
   const { length } = ids;
+  ids.reverse(); // the service looks for each message from the head of its queue, where the oldest is
   while (ids.length) await post("/dead/discard", { ids: ids.splice(0, MAX_DISCARDED) });
   return length;
 }
