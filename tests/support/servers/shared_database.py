@@ -30,6 +30,7 @@ NEEDED_INDEXES = {
     photo_indexes.OLD_KEYS,
     "found.tags_1__id_-1",
     "owner_1_batch_1__id_1",
+    "status_1__id_-1",
     "updated_at_1",
 }
 """Queries name these indexes, or read their keys. The others only slow down small queries."""

@@ -8,11 +8,12 @@ counted in an index, which is cheaper than reading its photos.
 """
 
 import asyncio
-from collections import Counter
-from collections.abc import Sequence
+from bisect import bisect_left
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import date
 from functools import cache
+from statistics import fmean
 from time import monotonic
 from typing import Annotated, Final
 from zoneinfo import ZoneInfo, available_timezones
@@ -42,9 +43,9 @@ UPLOADED: Final = "uploaded"
 MAX_COUNTED: Final = 1_000_000
 """A step ends once its days have this many photos, which take about a second to count."""
 
-CURSORS_PER_DAY: Final = 20  # one read has this many cursors for each day of the page
-MAX_CURSORS: Final = 1000
-LARGE_DAY: Final = 200
+EXPECTED_DAY: Final = 20  # photos, until the first days are counted
+MAX_CURSORS: Final = 5000  # in one read
+LARGE_DAY: Final = 1000
 """After a day with this many photos, expect another, and read only the cursor that finds it."""
 
 
@@ -164,14 +165,12 @@ async def _step(calendar: Calendar, cursor: str | None, limit: int) -> DayPage:
     """Count at most *limit* days, from *cursor* back to the horizon."""
     photos = calendar.photos
     horizon = await photos.horizon(calendar.after(cursor))
-    usual_size = min(CURSORS_PER_DAY * limit + 1, MAX_CURSORS)
-    size = usual_size
     days: list[Day] = []
+    size = _read_size(days, limit)
     while found := await photos.cursors(replace(calendar.after(cursor), until=horizon), size):
-        counts = Counter(map(calendar.day_at, found))
         last_day = calendar.day_at(found[-1])
         is_cut = len(found) == size or horizon is not None  # the last day may have more photos
-        for day, count in counts.items():
+        for day, count in _count_by_day(calendar, found):
             if day is None:
                 return DayPage(items=days, next_cursor=None, undated=await _undated(calendar))
             start = calendar.cursor_before(day)
@@ -182,13 +181,38 @@ async def _step(calendar: Calendar, cursor: str | None, limit: int) -> DayPage:
             cursor = calendar.cursor_after(day)
         if len(found) < size:
             break
-        size = 1 if _photo_count(days[-1]) >= LARGE_DAY else usual_size
+        size = _read_size(days, limit)
     if horizon is None:  # all days are counted
         return DayPage(items=days, next_cursor=None)
     # The next step begins at the horizon or after the last counted day, whichever is older.
     at_horizon = horizon.cursor if isinstance(horizon, TakenKey) else horizon
     next_cursor = calendar.older(at_horizon, cursor or at_horizon)
     return DayPage(items=days, next_cursor=next_cursor, incomplete=True)
+
+
+def _read_size(days: Sequence[Day], limit: int) -> int:
+    """Return how many cursors to read, so that they probably reach the day after a full page."""
+    if days and _photo_count(days[-1]) >= LARGE_DAY:
+        return 1
+    day_size = fmean(map(_photo_count, days)) if days else EXPECTED_DAY
+    expected_count = round(day_size * (limit - len(days)))
+    return min(expected_count + 1, MAX_CURSORS)
+
+
+def _count_by_day(calendar: Calendar, cursors: Sequence[str]) -> Iterator[tuple[date | None, int]]:
+    """Yield each day with the number of its *cursors*. Parsing all of them would be slow."""
+    start = 0
+    while start < len(cursors):
+        day = calendar.day_at(cursors[start])
+        end = _end_of_day(calendar, cursors, start)
+        yield day, end - start
+        start = end
+
+
+def _end_of_day(calendar: Calendar, cursors: Sequence[str], start: int) -> int:
+    """Return the index of the first cursor whose day follows that of ``cursors[start]``."""
+    day = calendar.day_at(cursors[start])
+    return bisect_left(cursors, x=True, lo=start, key=lambda each: calendar.day_at(each) != day)
 
 
 async def _undated(calendar: Calendar) -> Undated:

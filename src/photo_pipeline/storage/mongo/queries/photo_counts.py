@@ -14,6 +14,7 @@ from photo_pipeline.domain.moderation import WAITING, Verdict
 from photo_pipeline.domain.reports import ReviewCause
 from photo_pipeline.domain.search.index_keys import preset_key
 from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.texts.fields import TAKEN_AT
 from photo_pipeline.domain.views.review_item import MAX_COUNTED
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage import estimates
@@ -98,16 +99,17 @@ class MongoPhotoCounts:
         return shares
 
     async def between(self, begin: str, end: str) -> int | None:
-        not_deleted = {"status": {"$in": list(NOT_DELETED)}}
-        return await _unless_too_slow(self._order.count_between(not_deleted, begin, end))
+        return await _unless_too_slow(self._order.count_between(begin, end))
 
     async def selected(self, selection: Selection) -> int | None:
         matching = await query_for(selection, self._collection)
         bounds = page_bounds(selection)
         deleted_matches: Document | None = None
         has_search_terms = "$and" in matching
-        # If the condition reads the documents anyway, the status costs nothing more.
-        reads_documents = selection.public is not None or selection.share is not None
+        # If the condition reads the documents anyway, the status costs nothing more. The index of
+        # the dates taken even needs it.
+        has_audience = selection.public is not None or selection.share is not None
+        reads_documents = has_audience or TAKEN_AT in matching
         if selection.statuses == NOT_DELETED and has_search_terms and not reads_documents:
             # The index of the search keys lacks the status. So count photos of any status, and
             # subtract the few deleted photos, which is ten times faster than reading all others.

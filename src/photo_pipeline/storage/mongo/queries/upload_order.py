@@ -15,6 +15,7 @@ from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import OperationFailure
 
 from photo_pipeline.domain.search.taken_order import FIRST_ID
+from photo_pipeline.domain.status import NOT_DELETED
 from photo_pipeline.storage.mongo.client import Database, Document, find_all, find_one, mongo_errors
 from photo_pipeline.storage.mongo.photo_changes import short_sort_key
 from photo_pipeline.storage.mongo.queries.changing_photos import find_photos, index_for_changes
@@ -25,6 +26,7 @@ _ID: Final = "_id"
 _LISTED: Final = "listed_as"
 _IS_SET: Final[Document] = {"$gt": ""}  # matches any id, but no missing field
 _BY_ID: Final = [(_ID, ASCENDING)]
+_BY_STATUS: Final = [("status", ASCENDING), (_ID, DESCENDING)]
 _MAX_FOLDER_STEP: Final = 5000  # the ids of a folder in one query
 
 
@@ -154,18 +156,22 @@ class UploadOrder:
         direct = await find_one(self._collection, {_ID: cursor, _LISTED: _IS_SET}, [_LISTED])
         return sort_key_of(direct) if direct else cursor
 
-    async def count_between(self, matching: Document, begin: str, end: str) -> int:
-        """Count the documents from the sort key *begin* to just before *end*."""
+    async def count_between(self, begin: str, end: str) -> int:
+        """Count the photos from the sort key *begin* to just before *end*, except deleted ones."""
         between = {"$gte": begin, "$lt": end}
-        count = await self._count({**matching, _ID: between})
-        if await self._is_indexed():  # count direct uploads by sort key instead of by id
-            count += await self._count({**matching, _LISTED: between})
-            count -= await self._count({**matching, _LISTED: _IS_SET, _ID: between})
+        if not await self._is_indexed():
+            return await self._count({_ID: between})
+        # Without the hint, MongoDB may take the index of the ids, and read every document.
+        count = await self._count({_ID: between}, hint=_BY_STATUS)
+        # Count direct uploads by sort key instead of by id.
+        count += await self._count({_LISTED: between})
+        count -= await self._count({_LISTED: _IS_SET, _ID: between})
         return count
 
-    async def _count(self, matching: Document) -> int:
+    async def _count(self, matching: Document, **options: Any) -> int:
+        query = {"status": {"$in": list(NOT_DELETED)}, **matching}
         with mongo_errors():
-            return await for_counting(self._collection).count_documents(matching)
+            return await for_counting(self._collection).count_documents(query, **options)
 
     async def _is_indexed(self) -> bool:
         """Return whether the index of direct uploads exists.
