@@ -19,7 +19,7 @@ import pytest
 from photo_pipeline.domain import changes
 from photo_pipeline.domain.moderation import Verdict
 from photo_pipeline.domain.owners import usage_changes
-from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.photo import Photo, first_id, utc_now
 from photo_pipeline.domain.reports import ReviewCause
 from photo_pipeline.domain.runs.replacing import refusal
 from photo_pipeline.domain.search.index_keys import folder_key, preset_key
@@ -53,6 +53,7 @@ OWN_DAYS: dict[str, Any] = {
     "taken_from": "2012-03-01",
     "taken_to": "2016-08-31",
 }
+ONE_MONTH: dict[str, Any] = {"taken_from": "2012-03", "taken_to": "2012-03"}
 
 log = logging.getLogger(__name__)
 
@@ -146,10 +147,15 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
         "counts.selected",
         lambda _: (Selection(statuses=NOT_DELETED, **OWN_DAYS),),
     ),
+    "by date taken, counted with a common word": (
+        "counts.selected",
+        lambda _: (Selection(statuses=NOT_DELETED, words=("jpg",), **ONE_MONTH),),
+    ),
     "ids": ("ids", lambda _: (Selection(statuses=NOT_DELETED, words=("harb",)),)),
     "ids in the trash": ("trashed_ids", lambda _: (Selection(statuses=NOT_DELETED), EVER)),
     "folders": ("folders", lambda _: (Selection(statuses=NOT_DELETED, words=("harb",)),)),
     "runs": ("runs", lambda photo: ([photo.id],)),
+    "encoded": ("encoded", lambda photo: ([photo.id],)),
     "unfinished": ("unfinished", lambda photo: ([photo.id],)),
     "keys of pictures": ("picture_keys", lambda photo: ([photo.id],)),
     "one": ("get", lambda photo: (photo.id,)),
@@ -208,6 +214,7 @@ LOOKED_UP = {
             *("all with words", "ids", "with an earlier preset", "with the present preset"),
             *("with a label in another language", "all with a label in another language"),
             "with a label or word",
+            "by date taken, counted with a common word",
             "folders",
         ),
         1,
@@ -250,7 +257,7 @@ def test_every_query_is_covered() -> None:
     methods = {method.__name__ for method in public}  # a former name counts as the present one
     methods |= {f"counts.{name}" for name in vars(MongoPhotoCounts) if not name.startswith("_")}
     # test_large_library.py covers ``horizon``.
-    others = {"ensure_indexes", "on_change", "on_takedown", "horizon"}
+    others = {"ensure_indexes", "on_change", "on_takedown", "horizon", "decode"}
     assert methods == {method for method, _ in QUESTIONS.values()} | others
 
 
@@ -274,6 +281,14 @@ async def test_no_query_costs_more_than_it_finds(question: str, crowd: Crowd) ->
         assert not (plan.get("hasSortStage") and plan.get("keysExamined")), details
     assert documents <= 2 * found + 1
     assert keys <= 2 * (found + len(NOT_DELETED)) + ALLOWED.get(question, 0)
+
+
+async def test_counting_the_uploads_of_a_day_reads_no_document(crowd: Crowd) -> None:
+    begin = first_id(NOW - timedelta(hours=1))
+    await crowd.database.command("profile", 2)
+    assert await crowd.photos.counts.between(begin, first_id(NOW))
+    plans = await _plans(crowd.database)
+    assert {plan["docsExamined"] for plan in plans} == {0}
 
 
 async def test_picture_keys_are_the_recorded_files(crowd: Crowd) -> None:

@@ -17,6 +17,7 @@ from photo_pipeline.api.access.end_users.upload_tokens import KEYRING, UPLOAD_UR
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.access.shares import SHARES
 from photo_pipeline.api.endpoints import all_endpoints
+from photo_pipeline.api.endpoints.pictures.zipping.member_cache import MEMBER_CACHE, MemberCache
 from photo_pipeline.api.endpoints.uploads.tus import set_tus_headers
 from photo_pipeline.api.http.opening_queue import OPENING_QUEUE, OpeningQueue
 from photo_pipeline.api.http.origins import CrossOriginRules
@@ -80,6 +81,7 @@ def make_app(
     services.all_stores.photos.on_change(services.served.note_change)
     app[UPLOAD_LIMITER] = UploadLimiter(services.settings.http, services.blobs)
     app[OWNER_SLOTS] = OwnerSlots()
+    app[MEMBER_CACHE] = MemberCache(services.all_stores.photos)
     app[OPENING_QUEUE] = OpeningQueue()
     app[HEALTH] = services.health
     app[METRICS] = services.metrics

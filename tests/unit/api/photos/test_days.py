@@ -8,6 +8,7 @@ from unittest.mock import patch
 
 import pytest
 from aiohttp import web
+from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.endpoints.photos import days as days_endpoint
 from photo_pipeline.api.services import SERVICES
@@ -140,3 +141,17 @@ async def test_small_days_need_one_read(app: web.Application, client: Client, or
     ):
         page = await _get(client, "/days", by=order, owner="ada", limit=200)
     assert (len(page["items"]), read.call_count, count.call_count) == (len(expected), 1, 0)
+
+
+async def test_days_of_hundreds_of_photos_share_their_reads() -> None:
+    world = World(mongodb=True)
+    photo = make_photo().model_dump(by_alias=True)
+    times = (
+        TIMES[0] - timedelta(days=day, seconds=second) for day in range(10) for second in range(250)
+    )
+    await world.photos.database["photos"].insert_many(photo | {"_id": first_id(at)} for at in times)
+    async with TestClient(TestServer(api_over(world))) as client:
+        with patch.object(world.photos, "cursors", wraps=world.photos.cursors) as read:
+            page = await _get(client, "/days", limit=10)
+    assert [item["photos"] for item in page["items"]] == [250] * 10
+    assert read.call_count == 2

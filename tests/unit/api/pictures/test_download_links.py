@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from typing import Any
+from unittest.mock import patch
 from zipfile import ZipFile
 
 import pytest
@@ -247,6 +248,18 @@ async def test_resuming_reads_only_the_remaining_bytes(
 
     assert rest == whole[directory - 10 :]
     assert reads == [(last.key, last.bytes - 10, last.bytes)]
+
+
+async def test_resuming_decodes_only_the_changed_status_documents(shoot: Shoot) -> None:
+    url = await shoot.link()
+    await shoot.get(url)
+    await shoot.call("PATCH", "/photos/{id}", private=True)
+    photos = shoot.site.world.photos
+
+    with patch.object(photos, "decode", wraps=photos.decode) as decode:
+        assert await shoot.site.visitor.status(url, "HEAD") == 200
+
+    assert decode.call_count == 1
 
 
 async def test_changed_zip_resumes_only_with_its_own_etag(shoot: Shoot) -> None:

@@ -4,7 +4,6 @@ Each request plans the ZIP anew from the status documents, so a takedown wins ov
 """
 
 from collections.abc import Sequence
-from contextlib import suppress
 from functools import partial
 from typing import Final
 
@@ -20,6 +19,7 @@ from photo_pipeline.api.contract.parts import NO_STORE, PHOTOS, TEXT, header, in
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.pictures.description import CONDITIONAL_HEADERS
 from photo_pipeline.api.endpoints.pictures.zipping.contents import documents
+from photo_pipeline.api.endpoints.pictures.zipping.member_cache import MEMBER_CACHE, NO_MEMBER
 from photo_pipeline.api.endpoints.pictures.zipping.plan import Member, ZipPlan, member_of
 from photo_pipeline.api.endpoints.pictures.zipping.response import ZIP, send_chunks, zip_headers
 from photo_pipeline.api.http.ranges import ByteRange, not_modified, requested_part
@@ -34,7 +34,6 @@ from photo_pipeline.storage.mongo.access.credentials import Download
 SECRET: Final = "secret"  # noqa: S105  # a query parameter, because paths are logged
 DEFAULT_FILENAME: Final = "photos.zip"
 
-_NO_MEMBER: Final = (errors.UnknownPhotoError, errors.UnknownRenditionError, errors.WithheldError)
 _ENDED: Final = "there is no such download link, or its share has ended"
 
 
@@ -115,10 +114,7 @@ async def _open_share(request: web.Request, link: Download) -> Share:
 
 async def _current_plan(request: web.Request, link: Download, share: Share) -> ZipPlan:
     """Plan the ZIP. It has no list of the missing photos, which would name what was taken down."""
-    members = []
-    async for photo_id, photo in documents(request.app[SERVICES].stores.photos, link.photos):
-        with suppress(*_NO_MEMBER):
-            members.append(member_of(photo_id, photo, share))
+    members = await request.app[MEMBER_CACHE].current(link.photos, share)
     if not members:
         raise errors.UnknownPhotoError("no photo of this download is available")
     return ZipPlan(members)
@@ -174,7 +170,7 @@ API_DOCS[fetch_download_link] = EndpointDoc(
     },
     errors=(
         errors.UnknownDownloadError,
-        *_NO_MEMBER,
+        *NO_MEMBER,
         errors.MissingBlobError,
         errors.NotReadyError,
         errors.OverloadedError,
