@@ -195,6 +195,13 @@ async def test_nothing_is_left_out_silently(shoot: Shoot) -> None:
     assert "the whole share" in (await shoot.prepare(400, photos={}))["detail"]
 
 
+async def test_a_pick_that_the_share_lacks_is_named(shoot: Shoot) -> None:
+    await shoot.add(folder=f"{FOLDER}/rejects", filename="d.jpg")
+    problem = await shoot.prepare(404, photos={"filename": ["A.JPG", "d.jpg"]})
+    assert problem["detail"] == "no selected photo of the share is called 'd.jpg'"
+    assert await shoot.names(await shoot.link(photos={"filename": ["A.JPG"]})) == ["a.jpg"]
+
+
 async def test_terms_select_within_the_share(shoot: Shoot) -> None:
     await shoot.add(folder=f"{FOLDER}/rejects", caption="cake")
     await shoot.add(owner="bob", caption="cake")
