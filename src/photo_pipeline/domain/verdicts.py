@@ -44,6 +44,7 @@ from photo_pipeline.domain.texts.published import text_flags
 
 _EDITED: Final = "edited after its approval"
 _HELD_BEFORE: Final = "it may have been held before the decision that was undone"
+_DECIDED_EARLY: Final = "a moderator had decided before detection passed it"
 _UNCOVERED: Final = "its cover was removed"
 _NEW_WATERMARK: Final = "its watermark has changed since its approval"
 
@@ -290,7 +291,7 @@ def on_undo(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderati
     """Return the verdict of *photo* without its latest decision, and without the hold of reports.
 
     An earlier decision or hold applies again. Otherwise the photo gets the verdict of detection,
-    which may have run since.
+    which may have run since, but which publishes no photo that the gate still held then.
     """
     current = photo.moderation or Moderation(gate=Gate.OFF)
     replaced = _replaced_verdict(photo, at)
@@ -305,6 +306,8 @@ def on_undo(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderati
     detected = on_withdrawal(photo, blocklist_label, at)
     if needs_moderator(replaced) and not needs_moderator(detected):
         return restored.model_copy(update={"at": at})
+    if replaced.verdict is Verdict.PENDING and detected.released:  # it was not public before
+        return for_review(restored, _DECIDED_EARLY, at)
     return detected
 
 

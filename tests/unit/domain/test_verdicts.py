@@ -58,8 +58,8 @@ hold, unsafe, dismissal     |none     blocked  blocked  blocked  blocked  approv
 hold, near entry, dismissal |review   review   review   review   blocked  approved rejected review
 approval                    |approved approved approved approved approved approved approved approved
 rejection                   |rejected rejected rejected rejected rejected rejected rejected rejected
-approval, undo              |passed   passed   passed   review   blocked  approved rejected review
-rejection, undo             |passed   passed   passed   review   blocked  approved rejected review
+approval, undo              |passed   review   passed   review   blocked  approved rejected review
+rejection, undo             |passed   review   passed   review   blocked  approved rejected review
 withdrawal, clean           |.        .        .        .        .        passed   passed   .
 withdrawal, unsafe          |.        .        .        .        .        blocked  blocked  .
 withdrawal, before detection|.        .        .        .        .        pending  pending  .

@@ -178,6 +178,14 @@ async def test_undo_during_a_run_waits_for_detection(client: Client, world: Worl
     assert await _verdict(world, photo) is Verdict.REVIEW
 
 
+async def test_undo_does_not_publish_a_photo_that_was_pending(client: Client, world: World) -> None:
+    photo = await _upload(world, _preset(), run=False)
+    assert await _decide(client, photo, "reject") == 200
+    await world.run()
+    assert await _decide(client, photo, "undecided") == 200
+    assert (await _verdict(world, photo), await _get(client, photo)) == (Verdict.REVIEW, 403)
+
+
 async def test_rejection_does_not_end_the_status_stream(client: Client, world: World) -> None:
     photo = await _upload(world, _preset(), run=False)
     assert await _decide(client, photo, "reject") == 200
