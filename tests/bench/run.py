@@ -12,6 +12,7 @@ import signal
 import subprocess
 import sys
 import time
+from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
@@ -61,10 +62,12 @@ def conditions(cpuinfo: str) -> dict[str, Any]:
     }
 
 
-def run_part(name: str, folder: Path, *, quick: bool) -> bool:
+def run_part(name: str, folder: Path, *, quick: bool, photos: Sequence[Path] = ()) -> bool:
     """Run the part *name*; return whether it has written new results to *folder*."""
     command, shorter = PARTS[name]
     script, *arguments = f"{command} {shorter if quick else ''}".split()
+    if name == "kinds":
+        arguments += map(str, photos)
     unfinished = folder / f"{name}.part"
     source = str(BENCH.parents[1] / "src")
     with subprocess.Popen(
@@ -101,6 +104,7 @@ def main() -> None:
     parser.add_argument("parts", nargs="*", help=f"default: {' '.join(PARTS)}")
     parser.add_argument("--folder", type=Path, default=FOLDER, help="where the results go")
     parser.add_argument("--quick", action="store_true", help="only check that the parts work")
+    parser.add_argument("--photos", type=Path, nargs="+", default=(), help="JPEGs for `kinds`")
     arguments = parser.parse_args()
     if unknown := set(arguments.parts) - PARTS.keys():
         parser.error(f"unknown parts: {' '.join(sorted(unknown))}; known: {' '.join(PARTS)}")
@@ -111,7 +115,7 @@ def main() -> None:
     for name in arguments.parts or PARTS:
         print(f"\n== {name}", flush=True)
         start = time.monotonic()
-        if not run_part(name, folder, quick=arguments.quick):
+        if not run_part(name, folder, quick=arguments.quick, photos=arguments.photos):
             failed.append(name)
         print(f"== {name} took {time.monotonic() - start:.0f} s", flush=True)
     if failed:

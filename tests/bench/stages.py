@@ -1,4 +1,4 @@
-"""Compare the stages' CPU time with plain Pillow and libvips.
+"""Compare the stages' CPU time with plain Pillow. ``kinds.py`` compares it with libvips.
 
 All process the same photos in turns, so that a busy machine slows all of them; the median of the
 rounds counts. For the quality, the similarity of each rendition to plain Pillow's is measured too.
@@ -53,7 +53,6 @@ def measure(photos: list[bytes], hdr_photos: list[bytes], rounds: int) -> dict[s
     made_hdr = [run_stage("resize", {ORIGINAL: photo}) for photo in hdr_photos]
     ways: dict[str, Callable[[int], Any]] = {
         "resize: plain Pillow": lambda i: rivals.plain_resize(photos[i]),
-        "resize: libvips": lambda i: rivals.vips_resize(photos[i]),
         "resize": lambda i: run_stage("resize", {ORIGINAL: photos[i]}),
         "watermark: plain Pillow": lambda i: rivals.plain_watermark(made[i], logo),
         "watermark: decode and encode": lambda i: rivals.recoded(made[i]),
@@ -114,7 +113,6 @@ def report(name: str, count: int, rounds: int) -> dict[str, Any]:
         "cpu_ms": {way: round(taken, 2) for way, taken in times.items()},
         "ratios": {
             "resize, plain Pillow / ours": times["resize: plain Pillow"] / times["resize"],
-            "resize, libvips / ours": times["resize: libvips"] / times["resize"],
             "watermark, ours / decode and encode": times["watermark"]
             / times["watermark: decode and encode"],
             "three stages, plain Pillow / ours": total[": plain Pillow"] / total[""],

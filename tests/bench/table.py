@@ -269,9 +269,9 @@ def _stages(results: Results) -> str:
     table = _with_note(_table(("Stage", "CPU, ms", "HDR photo, ms"), rows), results["stages"])
     similarity = min(ways["ours"][0] for ways in found["likeness_to_plain"].values())
     others = _paragraph(
-        f"For the same four renditions, libvips takes {cpu['resize: libvips']:.0f} ms and plain "
-        f"Pillow {cpu['resize: plain Pillow']:.0f} ms. Our renditions and Pillow's have a "
-        f"structural similarity of at least {int(similarity * 1000) / 1000}."
+        f"For the same four renditions, plain Pillow takes {cpu['resize: plain Pillow']:.0f} ms. "
+        "Our renditions and Pillow's have a structural similarity of at least "
+        f"{int(similarity * 1000) / 1000}."
     )
     return f"{table}\n\n{others}"
 
@@ -285,17 +285,29 @@ def _start(results: Results) -> str:
 
 
 def _kinds(results: Results) -> str:
-    heads = ("File", "`resize`, ms", "`watermark`, ms", "libvips, ms", "Relative CPU", "Bytes")
+    heads: tuple[str, ...] = (
+        "File",
+        "`resize`, ms",
+        "`watermark`, ms",
+        "libvips, ms",
+        "Relative CPU",
+        "Bytes",
+    )
+    heads += ("Peak memory, MB",)
     rows = (
         (
             kind,
             *(f"{found[name]:.0f}" for name in ("resize_ms", "watermark_ms", "libvips_ms")),
             f"{found['resize_ms'] / found['libvips_ms']:.2f}",
             f"{found['bytes'] / found['libvips_bytes']:.2f}",
+            f"{found['peak_mb']:.0f}",
         )
         for kind, found in results["kinds"]["ours"].items()
     )
-    return _table(heads, rows)
+    count = results["kinds"]["real_photos"]
+    photos = f"{count} photos from cameras" if count else "generated photos"
+    block = f"{_table(heads, rows)}\n\nThis run used {photos}."
+    return _with_note(block, results["kinds"])
 
 
 def _listeners(results: Results) -> str:

@@ -53,8 +53,9 @@ def _changes(image: Image.Image, strength: float) -> NDArray[np.int16]:
     if image.mode == "RGBA":
         alpha = np.asarray(image.getchannel("A"), np.int16)
         detail *= _blurred(alpha) == 255 * _BLUR_WEIGHT
-    changes = detail * np.float32(strength / _BLUR_WEIGHT)
-    return np.rint(changes, out=changes).astype(np.int16)
+    changes: NDArray[np.float32] = detail * np.float32(strength / _BLUR_WEIGHT)
+    np.rint(changes, out=changes)
+    return changes.astype(np.int16)
 
 
 def _added(pixels: NDArray[np.uint8], changes: NDArray[np.int16]) -> NDArray[np.uint8]:
