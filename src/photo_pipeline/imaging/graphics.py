@@ -47,10 +47,6 @@ LARGE_BYTES: Final = 65_536
 MAX_LARGE_RATIO: Final = 3
 """A transparent graphic is lossless, unless the file exceeds both LARGE_BYTES and MAX_LARGE_RATIO
 times the size of a lossy WebP. Such a picture is mostly a photograph."""
-BAND_ROWS: Final = 8
-BAND_INTERVAL: Final = 64  # The size of a lossless file is estimated from a band every 64 rows.
-MIN_ESTIMATED_ROWS: Final = 1024  # A lower picture has too few bands.
-
 SHADE_STEP: Final = 17  # gives 16 levels, from 0 to 255
 CONTRAST_SIDE: Final = 7  # A pixel's contrast is its difference from the mean of such a square.
 
@@ -156,29 +152,14 @@ def encode_graphic(
     if not may_be_lossless or is_small_png or max(image.size) > FORMATS["webp"].max_side:
         return default_picture
     exact_webp = exact_encoding.model_copy(update={"format": "webp"})
-    max_bytes = MAX_LOSSLESS_RATIO * len(default_picture.data)
-    # In a screenshot with a photograph, the lossless file is slow to make, and often too large.
-    is_estimated = default_picture.format != "png" and image.height >= MIN_ESTIMATED_ROWS
-    if is_estimated and _estimated_bytes(image, exact_webp, scaled=scaled) > max_bytes:
-        return default_picture
     pixels = _with_fewer_shades(image) if scaled else image
     lossless = encode(name, pixels, exact_webp, fields, gamut)
     if default_picture.format == "png" and len(lossless.data) > LARGE_BYTES:
         lossy = encode_photo(name, image, encoding, fields, gamut)
         if len(lossless.data) > MAX_LARGE_RATIO * len(lossy.data):
             return lossy
-    return lossless if len(lossless.data) <= max_bytes else default_picture
-
-
-def _estimated_bytes(image: Image.Image, encoding: Encoding, *, scaled: bool) -> float:
-    """Estimate the size of a lossless file from some bands, usually to within a fifth."""
-    tops = range(BAND_INTERVAL // 2, image.height - BAND_ROWS, BAND_INTERVAL)
-    sample = Image.new(image.mode, (image.width, len(tops) * BAND_ROWS))
-    for index, top in enumerate(tops):
-        band = image.crop((0, top, image.width, top + BAND_ROWS))
-        sample.paste(band, (0, index * BAND_ROWS))
-    pixels = _with_fewer_shades(sample) if scaled else sample
-    return len(encode("", pixels, encoding).data) * image.height / sample.height
+    is_small_enough = len(lossless.data) <= MAX_LOSSLESS_RATIO * len(default_picture.data)
+    return lossless if is_small_enough else default_picture
 
 
 def encode_photo(

@@ -4,13 +4,11 @@ import io
 import tomllib
 from importlib.resources import files
 from typing import Any
-from unittest.mock import Mock
 
 import numpy as np
 import pytest
 from PIL import Image, ImageDraw, ImageFont
 
-from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.stage import Output
 from photo_pipeline.imaging import graphics
@@ -208,19 +206,6 @@ def test_a_diagram_is_no_larger_than_its_upload() -> None:
     assert len(output.pictures[0].data) <= len(data)
     made, _ = only(upload, longest_side=1200, format="png")
     assert made.mode == "P"
-
-
-@pytest.mark.parametrize(("photo_rows", "format_"), [(20, "webp"), (800, "jpeg")])
-def test_screenshot_is_encoded_losslessly_only_if_that_is_kept(
-    photo_rows: int, format_: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    image = text((400, 1100), "black")
-    image.paste(photo().resize((400, photo_rows)), (0, 100))
-    encode = Mock(wraps=graphics.encode)
-    monkeypatch.setattr(graphics, "encode", encode)
-    assert graphics.encode_graphic("a", image, Encoding()).format == format_
-    whole = [call.args[2].format for call in encode.call_args_list if call.args[1] is image]
-    assert ("webp" in whole) == (format_ == "webp")
 
 
 @pytest.mark.parametrize("transparent", [False, True])
