@@ -97,6 +97,7 @@ def default_cases(jpegs: Sequence[bytes], photos: Sequence[Image.Image]) -> Iter
     first = photos[0]
     phone_photo = make_large_photo((4032, 3024), photos)
     chart = Image.open(io.BytesIO(make_chart((1600, 800))))
+    dogs = ImageOps.fit(Image.open(SAMPLES / "dogs-orientation-6.jpg"), (1170, 880))
     screenshots = [
         make_screenshot((1170, 2532), ImageOps.fit(photo, (1170, height)), 44)
         for height, photo in zip(SCREENSHOT_PHOTO_HEIGHTS, cycle(photos))
@@ -108,6 +109,7 @@ def default_cases(jpegs: Sequence[bytes], photos: Sequence[Image.Image]) -> Iter
     yield Case("WebP, 3 megapixels", [save(first.reduce(2), "WEBP")])
     yield Case("Screenshot of a web page", [make_screenshot((2560, 1440), chart, 28)])
     yield Case("Screenshot of a phone, with a photo", screenshots)
+    yield Case("One whose largest WebP is discarded", [make_screenshot((1170, 2532), dogs, 44)])
     yield Case("Cut-out with transparency", [(SAMPLES / "fig-cutout-alpha.png").read_bytes()])
 
 

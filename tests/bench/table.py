@@ -285,15 +285,8 @@ def _start(results: Results) -> str:
 
 
 def _kinds(results: Results) -> str:
-    heads: tuple[str, ...] = (
-        "File",
-        "`resize`, ms",
-        "`watermark`, ms",
-        "libvips, ms",
-        "Relative CPU",
-        "Bytes",
-    )
-    heads += ("Peak memory, MB",)
+    times = ("`resize`, ms", "`watermark`, ms", "libvips, ms")
+    heads = ("File", *times, "Relative CPU", "Bytes", "Peak memory, MB")
     rows = (
         (
             kind,

@@ -112,7 +112,7 @@ def _with_fewer_shades(image: Image.Image) -> Image.Image:
 
 
 def _local_mean(levels: NDArray[np.int16]) -> NDArray[np.int16]:
-    """Average the square around each pixel. Pillow's ``BoxBlur`` takes five times as long."""
+    """Average the square around each pixel. Pillow's ``BoxBlur`` takes three times as long."""
     height, width = levels.shape
     padded = np.pad(levels, CONTRAST_SIDE // 2, mode="edge")
     area = CONTRAST_SIDE**2
