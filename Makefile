@@ -153,7 +153,7 @@ SIDE_BY_SIDE := --numprocesses=$(TEST_PROCESSES) --dist=loadfile --no-loadscope-
 
 bench: $(VENV)/.dev $(VENV)/.bench $(VENV)/thumbor/.installed servers ## Compare the speed with thumbor, Celery and others; PARTS=names
 	@sh .ci/install-packages lomiri-wallpapers-16.04 mate-backgrounds nginx
-	@PHOTO_UNDERSTANDING=tags PHOTO_UNSAFE_MODEL=open-nsfw $(BIN)/photo-pipeline download-models
+	@PHOTO_UNDERSTANDING=search PHOTO_UNSAFE_MODEL=open-nsfw $(BIN)/photo-pipeline download-models
 	$(BIN)/python tests/bench/run.py $(PARTS) --folder $(DATA)/bench
 
 bench-publish: $(VENV)/.bench ## Write the results of "make bench" into the manual and the README
