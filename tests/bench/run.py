@@ -43,6 +43,9 @@ PARTS: Final = {
     "owners": ("owners.py", "--photos 50 --owners 20 --rounds 1"),
     "scaling": ("scaling.py", "--slots 4 --distant 4 --sleep 0.5"),
     "listeners": ("listeners.py", "--idle 20 --crowds 30 --hints 200 --seconds 1"),
+    "days": ("days.py", "--rounds 1 --large-days 1"),
+    "dead-letters": ("dead_letters.py", "--rounds 1 --backlog 60"),
+    "tenfold": ("tenfold.py", "--rounds 1"),
     "start": ("starting.py", "--rounds 1"),
 }
 """The command of each part, and its arguments for ``--quick``."""

@@ -400,6 +400,52 @@ def _scaling(results: Results) -> str:
     return _with_note(_table(heads, rows), results["scaling"])
 
 
+def _days(results: Results) -> str:
+    part = results["days"]
+    rows = (
+        (
+            f"{row['days']} days of {row['day_size']:,} photos, `by={row['by']}`",
+            *(f"{row[terms]:.1f}" for terms in ("none", "word", "visitor")),
+        )
+        for row in part["days"]
+    )
+    table = _table(("Times a list of as many items", "No terms", "A word", "`view=visitor`"), rows)
+    label = part["label"]
+    others = _paragraph(
+        f"`/labels` finds a rare label among an owner's {label['photos']:,} photos in "
+        f"{label['times_list']:.1f} times the CPU time of a new list of 50."
+    )
+    return _with_note(f"{table}\n\n{others}", part)
+
+
+def _dead_letters(results: Results) -> str:
+    part = results["dead-letters"]
+    cost = part["cpu_ms"]
+    cases = (
+        ("Erase one photo", "photo", "no backlog", "photo alone"),
+        (f"Erase an owner of {part['owner_photos']} photos", "owner", "no backlog", "owner alone"),
+        ("`dead discard --fingerprint`", "group", "`POST /dead/discard`", "request"),
+        (f"`dead discard` with {part['many_ids']} ids", "many ids", "one id", "one id"),
+    )
+    rows = (
+        (title, f"{cost[case]:,.0f}", other_title, f"{cost[case] / cost[other]:.1f}")
+        for title, case, other_title, other in cases
+    )
+    heads = (f"With {part['backlog']} dead letters", "CPU, ms", "Compared with", "Times as much")
+    return _with_note(_table(heads, rows), part)
+
+
+def _tenfold(results: Results) -> str:
+    rows = []
+    for title, case in results["tenfold"]["cases"].items():
+        small_ms, large_ms = case["cpu_ms"]
+        small_input = f"{case['sizes'][0]:,} {case['unit']}"
+        costs = f"{small_ms:,.0f}", f"{large_ms:,.0f}", f"{large_ms / small_ms:.1f}"
+        rows.append((title, small_input, *costs))
+    heads = ("Work", "Input", "CPU, ms", "Ten times the input, ms", "Growth")
+    return _with_note(_table(heads, rows), results["tenfold"])
+
+
 def _headlines(results: Results) -> str:
     ways = results["models"]["ways"]
 
@@ -478,6 +524,9 @@ BLOCKS: Final[Mapping[str, Callable[[Results], str]]] = {
     "listeners": _listeners,
     "owners": _owners,
     "scaling": _scaling,
+    "days": _days,
+    "dead_letters": _dead_letters,
+    "tenfold": _tenfold,
     "start": _start,
     "headlines": _headlines,
     "quality": lambda _: quality_headlines(DETECTION.read_text(encoding="utf-8")),
