@@ -29,10 +29,10 @@ def main() -> None:
     for part in PARTS:
         file = folder / f"{part}.json"
         if not file.exists() and part not in published:
-            print(f"{part:12}NOT MEASURED")
+            print(f"{part:16}NOT MEASURED")
             continue
         results[part] = json.loads(file.read_bytes()) if file.exists() else published[part]
-        print(f"{part:12}{file if file.exists() else 'NOT MEASURED, the earlier results stay'}")
+        print(f"{part:16}{file if file.exists() else 'NOT MEASURED, the earlier results stay'}")
     pages = {page: with_results(page.read_text(encoding="utf-8"), results) for page in PAGES}
     plot(results, PLOT)
     plot_scaling(results["scaling"], PLOT.with_name("scaling.svg"))
