@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addKeywords, fieldChange, fieldText, fieldValue } from "#page/service/fields.js";
+import { addKeywords, areRivals, fieldChange, fieldText, fieldValue } from "#page/service/fields.js";
 
 test("keywords survive the text field, also with commas", () => {
   for (const keywords of [[], ["a", "b"], ["Doe, Jane"], ["Doe, Jane", "b"]])
@@ -22,4 +22,10 @@ test("a change of metadata is a merge patch, and invalid metadata stays text", (
   assert.deepEqual(fieldChange(before, " ", "metadata"), { a: null, d: null });
   for (const text of ["{a", "null", "[]", '{"id": 1152921504606846977}'])
     assert.equal(fieldChange(before, text, "metadata"), text);
+});
+
+test("two changes of the metadata are rivals only in the same key", () => {
+  assert.equal(areRivals('{"a": 1}', '{"a": 2}', '{"a": 1, "b": 1}', "metadata"), false);
+  assert.equal(areRivals('{"a": 1}', '{"a": 2}', "", "metadata"), true);
+  assert.equal(areRivals("", "mine", "theirs", "keywords"), true);
 });

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { listOf } from "#page/service/lists.js";
+import { photos } from "#page/service/photos.js";
 import { readNeighbours } from "#page/views/photo/neighbours.js";
 
 test("the neighbour beyond a partly loaded search is read with its terms", async ({ mock }) => {
@@ -26,5 +27,18 @@ test("the search for a neighbour continues after an empty page", async ({ mock }
   assert.deepEqual(
     fetch.mock.calls.map((call) => new URL(call.arguments[0]).searchParams.get("cursor")),
     ["c", "5"],
+  );
+});
+
+test("the neighbours of this tab's upload are read from its id", async ({ mock }) => {
+  const fetch = mock.method(globalThis, "fetch", async () => Response.json({ items: [] }));
+  const id = "01a2e6cc-28e0-7000-8000-000000000000";
+  const order = "01a2e6cc-28d7-7fff-bfff-000000999999";
+  photos.set(id, { id, order, created_at: new Date(0x01a2e6cc28e0).toISOString() });
+  await readNeighbours(id);
+  photos.delete(id);
+  assert.deepEqual(
+    fetch.mock.calls.map((call) => new URL(call.arguments[0]).searchParams.get("cursor")),
+    [id, id],
   );
 });

@@ -53,8 +53,14 @@ test("notes say of each kind of link what it shows and who can open it", () => {
   const notes = (picture, owner = { public: true }) => linkNotes([[owner, picture]]).join(" ");
   assert.match(notes({ name: "640-watermarked", url: "/a" }), /with a watermark\. Anyone can open/);
   assert.match(notes({ name: "640", url: "/a" }), /without a watermark\. Anyone can open/);
-  assert.match(notes({ name: "640", url: "/a", reserved: true }), /^1 link is not signed, so visitors get[^.]*\.$/);
-  assert.match(notes({ name: "640", url: "/a" }, { public: false }), /^1 link does not work[^.]*\.$/);
+  assert.match(notes({ name: "640", url: "/a", reserved: true }), /^The link is not signed, so visitors get[^.]*\.$/);
+  assert.match(notes({ name: "640", url: "/a" }, { public: false }), /^The link does not work[^.]*\.$/);
   const watermarked = { renditions: [{ name: "640", reserved: true }, { name: "640-watermarked" }] };
   assert.match(notes({ url: "/w320" }, watermarked), /with a watermark/);
+});
+
+test("notes count links only if there are several", () => {
+  const pair = [{ public: true }, { name: "640", url: "/a?exp=1&sig=x", reserved: true }];
+  assert.doesNotMatch(linkNotes([pair]).join(" "), /1 link/);
+  assert.match(linkNotes([pair, [{ public: false }, { url: "/b" }]]).join(" "), /^1 link shows/);
 });

@@ -287,3 +287,44 @@ async def test_review_shows_a_read_that_later_changes_overlap(site: Site, page: 
     assert len(reads) == 1
     await reads[0].continue_()
     await expect(page.get_by_role("button", name="Show the picture")).to_be_visible()
+
+
+async def test_other_tab_follows_a_sign_in(site: Site, page: Page) -> None:
+    await site.open("trash")
+    other = await page.context.new_page()
+    await other.goto(f"{site.operator.url}/#/uploads")
+    await expect(other.get_by_role("button", name="Account:")).to_be_visible()
+    await sign_out(page)
+    for tab in (page, other):
+        await expect(tab.get_by_label("API key or token")).to_be_visible()
+    await sign_in(page, site.operator.url, OPERATOR)
+    await expect(other.locator("body")).to_have_attribute("data-view", "uploads")
+    await other.close()
+
+
+async def test_dock_follows_a_hold_and_spares_the_focus(site: Site, page: Page) -> None:
+    await site.open("photos")
+    async with page.expect_file_chooser() as chooser:
+        await page.get_by_role("button", name="Upload", exact=True).click()
+    async with page.expect_response("**/upload/") as upload:
+        await (await chooser.value).set_files(SAMPLES / "cat-small.jpg")
+    photo_id = (await (await upload.value).json())["id"]
+    dock = page.locator(".dock")
+    await expect(dock).to_contain_text("1 photo ready")
+
+    await site.open(f"photos/{photo_id}")
+    await page.locator(".metadata summary").wait_for()
+    for summary in await page.locator(".facts summary").all():
+        await summary.focus()
+        box, dock_box = await summary.bounding_box(), await dock.bounding_box()
+        assert box is not None
+        assert dock_box is not None
+        assert box["y"] + box["height"] <= dock_box["y"]
+
+    await site.operator.json(f"/photos/{photo_id}/reports", "POST", json={"hold": True})
+    await expect(dock).to_contain_text("0 photos ready")
+    await expect(dock).to_contain_text("1 awaiting review")
+
+    await site.open(f"review/{photo_id}")
+    await page.get_by_role("button", name="Show the picture").press("Enter")
+    await expect(page.locator(".picture")).to_have_css("outline-style", "solid")

@@ -78,6 +78,16 @@ async def test_long_gallery_by_date_taken_is_paged_and_has_a_rail(page: Page, se
         assert seen.complaints == []
 
 
+async def test_day_without_uploads_offers_the_photos_taken_on_it(page: Page) -> None:
+    async with gallery(2, changes={0: {"taken_at": "2019-07-14T12:00:00"}}) as served:
+        for search in ("q=14+July+2019", "from=2019-07-14&to=2019-07-14"):
+            await page.goto(f"{served.url}/#/photos?{search}")
+            await expect(page.get_by_text("No matching photo was uploaded on")).to_be_visible()
+            await page.get_by_role("button", name="Show 1 photo taken on that day").click()
+            await expect(page.locator(".search .chip")).to_have_text(["Date taken: 14 July 2019"])
+            await expect(page.locator(".tile")).to_have_count(1)
+
+
 async def test_search_for_a_day_follows_the_order(page: Page, seen: Seen) -> None:
     days = ["2019-07-14", "2019-07-14", "2019-08-01"]
     changes = {n: {"taken_at": f"{day}T23:30:00-11:00"} for n, day in enumerate(days)}

@@ -438,6 +438,8 @@ async def test_paused_job_stays_behind_ten_newer_ones(page: Page, seen: Seen) ->
         await expect(rows).to_have_count(13)
         await expect(page.get_by_role("button", name="Show earlier jobs")).to_have_count(0)
         assert len((await api.json("/jobs?finished=true"))["items"]) == 12
+        await rows.last.get_by_role("button", name="Stop").press("Enter")
+        await expect(rows.last).to_be_focused()
         assert seen.complaints == []
 
 

@@ -280,6 +280,7 @@ async def test_texts_are_saved_and_survive_changes_of_the_photo(open_photo: Open
         await expect(page.get_by_text("Someone else changed this to: One cat")).to_be_visible()
         await expect(alt_text).to_be_focused()
         await expect(alt_text).to_have_value("Two cats sleep")
+        await page.get_by_role("button", name="Save my text").click()
         await page.get_by_role("textbox", name="Keywords").fill("cats, Doe; sleep")
         await has("alt_text", "Two cats sleep")
         await page.get_by_role("link", name="Older photo").click()  # also leaves the field

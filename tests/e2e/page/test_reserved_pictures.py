@@ -13,7 +13,7 @@ watermark = false
 detect = { detectors = ["faces"], blur_faces = ["160"], unblurred = "signed" }
 """
 READ = "navigator.clipboard.readText()"
-WARNING = "1 link opens a picture that is not public"
+WARNING = "This picture is not public"
 
 
 async def test_publish_and_links_default_to_the_public_picture(

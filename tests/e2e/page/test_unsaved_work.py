@@ -173,6 +173,60 @@ async def test_statement_survives_a_lost_connection(site: Site, page: Page, view
     assert (await site.status()).moderation.statement == STATEMENT
 
 
+async def test_open_rejection_follows_changes_by_others(site: Site, page: Page) -> None:
+    await site.client.report(site.id)
+    await site.open("review/{}")
+    await site.button("Show the picture").click()
+    statement = page.get_by_label("Statement for the owner")
+    notice = page.locator(".desk .changed")
+
+    async def open_form() -> None:
+        await expect(site.button("Reject")).to_have_attribute("aria-disabled", "false")
+        await site.button("Reject").click()
+
+    await open_form()
+    await statement.fill(STATEMENT)
+    await site.client.update(site.id, title="New")
+    await expect(notice).to_contain_text("Choose Back to look at it again")
+    await expect(notice).to_be_in_viewport()
+    await site.button("Back").click()
+    await open_form()
+    await expect(statement).to_have_value(STATEMENT)
+
+    approval = await page.request.post(f"{site.url}/review/{site.id}", data={"verdict": "approve"})
+    assert approval.ok
+    await expect(notice).to_contain_text("no longer needs review")
+    await page.locator(".reasons li button").first.click()
+    await expect(page.locator("#toast")).to_contain_text("Your decision was not applied")
+    await expect(notice).to_contain_text("no longer needs review")
+    await expect(statement).to_have_value(STATEMENT)
+    assert (await site.status()).moderation.verdict == "approved"
+
+
+@pytest.mark.parametrize(
+    ("choice", "title"), [("Save my text", "Mine"), ("Use their text", "Theirs")]
+)
+async def test_text_of_another_client_is_not_overwritten_unasked(
+    site: Site, page: Page, choice: str, title: str
+) -> None:
+    await page.route_web_socket("**/ws*", lambda _: None)  # only the API can notice the changes
+    await site.edit_texts()
+    await page.locator("#text-caption").fill("Noon")
+    await site.client.update(site.id, headline="Another field")
+    await page.locator("#text-title").fill("Mine")
+    await expect(page.locator("#state-caption")).to_have_text("Saved")
+
+    await site.client.update(site.id, title="Theirs")
+    await page.keyboard.press("Enter")
+    await expect(page.locator("#state-title")).to_have_text("Someone else changed this to: Theirs")
+    assert (await site.status()).title == "Theirs"
+
+    await site.button(choice).click()
+    await expect(page.locator("#state-title")).to_have_text("Saved" if title == "Mine" else "")
+    await expect(page.locator("#text-title")).to_have_value(title)
+    assert (await site.status()).title == title
+
+
 async def test_keywords_of_a_selection_survive_a_lost_connection(site: Site, page: Page) -> None:
     await site.open("photos")
     await page.locator("a.tile").first.press("x")
@@ -244,6 +298,7 @@ async def test_stalled_save_fails_and_is_repeated(site: Site, page: Page) -> Non
     await page.route(f"**/photos/{site.id}", hang_once)
     await page.keyboard.press("Enter")
     await until(hung.is_set)
+    await expect(page.locator("#state-title")).to_have_text("Saving…")
     await page.clock.fast_forward(STALL_MS)
     await expect(page.locator("#state-title")).to_have_text("Saved")
 

@@ -16,7 +16,16 @@ import { alarmCount, counts, followCounts, onCounts } from "./service/counts.js"
 import { loadStoredDeletions } from "./service/deletion.js";
 import { listOf } from "./service/lists.js";
 import { readPresets } from "./service/presets.js";
-import { checkUser, followUser, isOutdated, may, notice, readSession, tokenOwner } from "./service/session.js";
+import {
+  checkUser,
+  followUser,
+  hasAccess,
+  isOutdated,
+  may,
+  notice,
+  readSession,
+  tokenOwner,
+} from "./service/session.js";
 import { connect, connectionCount, onStream } from "./service/stream.js";
 import { reportBatch } from "./uploads/batches.js";
 import { acceptDrops, choose, openMenu } from "./uploads/choose.js";
@@ -30,7 +39,7 @@ import { OperationsView } from "./views/operations/operations.js";
 import { lastViewedId, PhotoView } from "./views/photo/photo.js";
 import { ReviewView } from "./views/review/review.js";
 import { sendingVerdicts } from "./views/review/verdicts.js";
-import { SignInView } from "./views/sign-in.js";
+import { routeAfterSignIn, SignInView } from "./views/sign-in.js";
 import { TrashView } from "./views/trash/trash.js";
 import { UploadsView } from "./views/upload/uploads.js";
 
@@ -135,6 +144,13 @@ function readFirst() {
   return Promise.all([readSession().catch(() => {}), presets]);
 }
 
+/** A tab that was sent to the sign-in form returns to its view if another tab has signed in since. */
+function skipSignIn() {
+  const { section, query } = parseRoute();
+  const to = query.get("to");
+  if (section === "sign-in" && to !== null && hasAccess()) history.replaceState(null, "", routeAfterSignIn(to));
+}
+
 async function start() {
   const more = document.getElementById("more");
   showFrame(() => {
@@ -168,6 +184,7 @@ async function start() {
   onStream("connected", showConnected);
   followUser();
   await readFirst();
+  if (!view.name) skipSignIn();
   loadStoredDeletions();
   document.getElementById("advice").append(notice());
   if (may("read")) connect();

@@ -61,6 +61,14 @@ export function fieldValue(text, name) {
 
 export const isSameText = (a, b, name) => JSON.stringify(fieldValue(a, name)) === JSON.stringify(fieldValue(b, name));
 
+/** Whether two changes of the text *before* overwrite each other. Changes of different keys of the metadata do not. */
+export function areRivals(before, one, other, name) {
+  const [mine, theirs] = [one, other].map((text) => fieldValue(text, name));
+  if (!isObject(mine) || !isObject(theirs)) return true;
+  const changed = mergePatch(parseObject(before), theirs);
+  return Object.keys(mergePatch(parseObject(before), mine)).some((key) => Object.hasOwn(changed, key));
+}
+
 /**
  * The value to send when the user has changed the text *before* to *text*. For metadata, that is only the difference,
  * so that keys which a program has written meanwhile stay, and so do 64-bit numbers, which JavaScript rounds.

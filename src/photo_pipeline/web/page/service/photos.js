@@ -109,8 +109,8 @@ const KEPT = [
   "error",
 ];
 
-/** The sort key of a photo: its id, with the upload time as its prefix if the upload came later. */
-function sortKey({ id, created_at }) {
+/** The API's sort key of a photo: its id, with the upload time as its prefix if the upload came later. */
+export function sortKey({ id, created_at }) {
   const uploaded = Date.parse(created_at);
   return uploaded - timeOf(id) < 1000 ? id : idPrefix(uploaded) + id.slice(13);
 }

@@ -13,11 +13,12 @@ export const userName = () => session.name;
 export const tokenOwner = () => session.owner;
 /** The name under which this browser stores something private: owners who share it stay apart. */
 export const ownName = (name) => (session.owner ? `${name} ${session.owner}` : name);
+export const hasAccess = () => session.scopes.length > 0;
 export const notice = () => session.notice ?? "";
 /** @param {Api.Scope} scope */
 export const may = (scope) => session.scopes.includes(scope);
 /** Whether the key or token has other scopes only. The page then never learns what becomes of an upload. */
-export const cannotRead = () => session.scopes.length > 0 && !may("read");
+export const cannotRead = () => hasAccess() && !may("read");
 export const mayEdit = () => may("edit") || may("operate");
 /** For how long a photo can be restored after its deletion; 0 if deletions are final. */
 export const trashMs = () => (session.trash_s ?? 0) * 1000;
@@ -50,7 +51,7 @@ async function fetchSession() {
 
 export async function readSession() {
   take(usable(await fetchSession()));
-  if (!session.scopes.length) reportKeyNeeded();
+  if (!hasAccess()) reportKeyNeeded();
 }
 
 /** Whether the service has another version of the web UI: then index.html has another script URL. */

@@ -68,6 +68,12 @@ export function pictureOf(photo, name) {
     .sort((a, b) => apart(a) - apart(b))[0];
 }
 
+/** The note of a *kind* about *n* of the links to *pairs*. The only link needs no number. */
+function linkNote(kind, n, pairs) {
+  if (!n) return null;
+  return pairs.length === 1 ? t(`sharing.onlyLink.${kind}`) : t(`sharing.${kind}Links`, { n });
+}
+
 /** What the links to *pairs* of a photo and its picture show, who can open them, and until when. */
 export function linkNotes(pairs) {
   const isOpen = ([photo, { url, reserved }]) => photo.public !== false && !reserved && !isSigned(url);
@@ -76,9 +82,9 @@ export function linkNotes(pairs) {
   const clean = working.length - watermarked;
   const open = pairs.filter(isOpen).length;
   return [
-    watermarked > 0 && t("sharing.watermarkedLinks", { n: watermarked }),
-    clean > 0 && t("sharing.cleanLinks", { n: clean }),
-    open > 0 && t("sharing.publicLinks", { n: open }),
+    linkNote("watermarked", watermarked, pairs),
+    linkNote("clean", clean, pairs),
+    linkNote("public", open, pairs),
     ...linkWarnings(pairs),
   ].filter(Boolean);
 }
@@ -99,10 +105,10 @@ export function linkWarnings(pairs) {
   const times = pairs.map(([, { url }]) => Number(url.match(/[?&]exp=(\d+)/)?.[1])).filter(Boolean);
   const at = times.reduce((a, b) => Math.min(a, b), Infinity) * 1000;
   return [
-    dead > 0 && t("sharing.deadLinks", { n: dead }),
-    secret > 0 && t("sharing.secretLinks", { n: secret }),
-    reserved > 0 && t("sharing.reservedLinks", { n: reserved }),
-    unsigned.length > 0 && t("sharing.unsignedLinks", { n: unsigned.length }),
+    linkNote("dead", dead, pairs),
+    linkNote("secret", secret, pairs),
+    linkNote("reserved", reserved, pairs),
+    linkNote("unsigned", unsigned.length, pairs),
     times.length > 0 && t("sharing.expires", { n: times.length, time: `${day(at, now()).name}, ${clock(at)}` }),
   ].filter(Boolean);
 }

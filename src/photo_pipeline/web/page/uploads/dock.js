@@ -7,7 +7,7 @@ import { button, icon } from "../parts/ui.js";
 import { listen } from "../service/photos.js";
 import { cannotRead } from "../service/session.js";
 import { active, onBatch } from "./batches.js";
-import { problemCounts, timeLeft } from "./messages.js";
+import { heldCounts, problemCounts, timeLeft } from "./messages.js";
 
 export const showDock = () => render(h(Dock, {}), document.getElementById("dock"));
 
@@ -19,6 +19,7 @@ function state() {
     total: 0,
     over: 0,
     bad: 0,
+    held: [],
     refused: 0,
     skipped: 0,
     missing: 0,
@@ -28,11 +29,12 @@ function state() {
     latest: shown.at(-1),
   };
   for (const batch of shown) {
-    const { total, over, bad, left, sending } = batch.state;
+    const { total, over, bad, held, left, sending } = batch.state;
     if (over === total && !batch.over && !batch.leaving) batch.end();
     sum.total += total;
     sum.over += over;
     sum.bad += bad;
+    sum.held.push(...held);
     sum.refused += batch.refused.length;
     sum.skipped += batch.skipped.length;
     sum.left = Math.max(sum.left, left);
@@ -47,13 +49,14 @@ function Dock() {
   const redraw = useRedraw();
   useMount(() => onBatch(redraw));
   useMount(() => listen(() => active.size && redraw())); // a token can fix `batch`, so a photo's own value says nothing
-  const { total, over, bad, refused, skipped, missing, unkept, left, cut, latest } = state();
+  const { total, over, bad, held, refused, skipped, missing, unkept, left, cut, latest } = state();
   if (!total) return null;
   const time = over < total && !cut ? timeLeft(left) : "";
   const ended = over === total;
-  const ready = over - bad;
-  const result = t(cannotRead() ? "uploads.photosUploaded" : "uploads.photosReady", { n: ready });
+  const processed = over - bad;
+  const result = t(cannotRead() ? "uploads.photosUploaded" : "uploads.photosReady", { n: processed - held.length });
   const notes = [
+    ...heldCounts(held),
     missing > 0 && t("uploads.missing", { n: missing }),
     ...problemCounts(bad - refused, refused),
     skipped > 0 && t("uploads.skipped", { n: skipped }),
@@ -75,7 +78,7 @@ function Dock() {
         "a",
         { class: "way", href: `#/uploads/${latest.id}` },
         missing + bad > 0 && icon("alert"),
-        h("b", {}, ended ? result : t("uploads.ofAll", { n: ready, total })),
+        h("b", {}, ended ? result : t("uploads.ofAll", { n: processed, total })),
         notes.map((note) => h("span", {}, note)),
       ),
       button(
@@ -85,6 +88,6 @@ function Dock() {
       ),
     ),
     unkept > 0 && h("p", { class: "keep" }, t("uploads.keepOpen", { n: unkept })),
-    h("p", { class: "unseen", role: "status" }, ended && result),
+    h("p", { class: "unseen", role: "status" }, ended && [result, ...notes].join(", ")),
   );
 }

@@ -5,6 +5,7 @@ import { h } from "../parts/preact.js";
 import { format, parts, t, uploadReason } from "../parts/text.js";
 import { clock, day, duration, shortDay } from "../parts/ui.js";
 import { now } from "../service/clock.js";
+import { isRejected } from "../service/photos.js";
 import { ranges } from "./names.js";
 
 const LISTED = 100; // names, after which the others are counted
@@ -30,6 +31,15 @@ export const problemCounts = (failed, refused) => [
   failed > 0 && t("uploads.bad", { n: failed }),
   refused > 0 && t("uploads.refused", { n: refused }),
 ];
+
+/** "2 awaiting review" and "1 rejected", for photos that are *held*. */
+export function heldCounts(held) {
+  const rejected = held.filter(isRejected).length;
+  return [
+    held.length > rejected && t("uploads.held", { n: held.length - rejected }),
+    rejected > 0 && t("review.facts.rejected", { n: rejected }),
+  ];
+}
 
 /** Names in bold, consecutive ones as "IMG_2077 to 2079"; *whole* keeps the extensions. */
 export function namesNode(names, whole) {

@@ -89,10 +89,10 @@ function withoutTooLarge(batch, files) {
   return fitting;
 }
 
-/** Sort keys for the photos of a batch, comparable with ids: the first photo is on top. */
+/** Sort keys for the photos of a batch, in the form of ids: the first photo is on top. */
 function orderOf(moment) {
   const beginning = idPrefix(moment);
-  return (n) => `${beginning}-${String(999_999 - n).padStart(6, "0")}`;
+  return (n) => `${beginning}-7fff-bfff-${String(999_999 - n).padStart(12, "0")}`;
 }
 
 /** @returns {Photo} A placeholder to show before the service knows the photo. */

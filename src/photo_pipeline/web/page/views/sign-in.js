@@ -21,6 +21,8 @@ function problemText(error, key) {
   return t(key.startsWith(TOKEN_PREFIX) ? "frame.unknownToken" : "frame.unknownKey");
 }
 
+export const routeAfterSignIn = (to) => (to?.startsWith("#/") && !to.startsWith("#/sign-in") ? to : "#/photos");
+
 /** @param {Route} route */
 export function SignInView({ query }) {
   const field = useRef(null);
@@ -37,8 +39,7 @@ export function SignInView({ query }) {
   async function onSubmit(event) {
     event.preventDefault();
     setBusy(true);
-    const to = query.get("to");
-    const next = to?.startsWith("#/") && !to.startsWith("#/sign-in") ? to : "#/photos";
+    const next = routeAfterSignIn(query.get("to"));
     const before = { user: userId(), hasData: may("read") || may("upload") || may("review") };
     const key = field.current.value.trim();
     try {

@@ -10,7 +10,8 @@ import { ownerText } from "../../service/owners.js";
 import { partsOf } from "../../service/words.js";
 import { show } from "./filters.js";
 import { countFound, findIds, withheldLabels } from "./searching.js";
-import { chipsOf } from "./terms.js";
+import { chipsOf, daysAsFilters, shownDate, withoutDays } from "./terms.js";
+import { isDate, typedDays } from "./typed-days.js";
 
 const MAX_TERMS = 6; // words and filters; each takes two requests
 
@@ -63,7 +64,28 @@ export function IdOffers({ filters }) {
   return h("span", { class: "row", hidden: !found.length }, found.map(offer));
 }
 
-function reasonText(terms, explanation) {
+/** The `day` that *filters* search for, as words or as a range, and the `rest` of them; else null. */
+function searchedDay(filters) {
+  const words = filters.find(({ kind, value }) => kind === "q" && isDate(value));
+  if (words) return { day: typedDays(words.value)[0], rest: withoutDays(filters).filter((one) => one !== words) };
+  const [from, to] = shownDate(filters).kinds.map((kind) => filters.find((one) => one.kind === kind)?.value);
+  return from === to && /^\d{4}-\d\d-\d\d$/.test(from) ? { day: from, rest: withoutDays(filters) } : null;
+}
+
+/** The searches for that day as the day of the upload and as the day taken, each with its number of photos. */
+async function findDaySearches(filters) {
+  const searched = searchedDay(filters);
+  if (!searched) return [];
+  const rest = searched.rest.filter(({ kind }) => kind !== "order");
+  const searches = [rest, [...rest, { kind: "order", value: "taken" }]].map(async (ordered) => {
+    const all = [...ordered, ...daysAsFilters(ordered, searched.day)];
+    return { by: shownDate(all).name, filters: all, n: await countFound(all) };
+  });
+  return Promise.all(searches);
+}
+
+function reasonText(terms, explanation, shownDay) {
+  if (shownDay?.n === 0) return t(`search.noneOnDay.${shownDay.by}`);
   if (!explanation) return "\u00a0"; // reserves the line
   if (explanation.missing.length) return t("search.nothingHas", { what: quoted(explanation.missing) });
   return terms.length > 1 ? t("search.notTogether") : "";
@@ -74,6 +96,11 @@ export function NoResult({ filters }) {
   const terms = termsOf(filters);
   const explanation = useLoaded(() => (terms.length <= MAX_TERMS ? explain(terms) : null));
   const withheld = useLoaded(() => withheldLabels(filters)) ?? [];
+  const days = useLoaded(() => findDaySearches(filters)) ?? [];
+  const shownDay = days.find(({ by }) => by === shownDate(filters).name);
+  const dayOffer = (search) =>
+    search.n > 0 &&
+    button(t(`search.of.${search.by}`, { n: search.n }), { kind: "main", onClick: () => show(search.filters) });
   const isOff = filters.some(({ kind }) => kind === "q") && isDescriptionSearchOff();
   const remedy = ({ out, rest, n }) =>
     button(t("search.leaveOut", { what: quoted(out), n }), { onClick: () => show(joined(rest)) });
@@ -83,8 +110,14 @@ export function NoResult({ filters }) {
     h("h2", {}, t("search.nothing")),
     isOff && h("p", {}, t("search.descriptionOff")),
     withheld.length > 0 && h("p", {}, t("search.withheld", { what: quoted(withheld.map((text) => ({ text }))) })),
-    h("p", { role: "status" }, reasonText(terms, explanation)),
+    h("p", { role: "status" }, reasonText(terms, explanation, shownDay)),
     h(IdOffers, { filters }),
-    h("p", { class: "row" }, explanation?.ways.map(remedy), button(t("search.all"), { onClick: () => show([]) })),
+    h(
+      "p",
+      { class: "row" },
+      days.map(dayOffer),
+      explanation?.ways.map(remedy),
+      button(t("search.all"), { onClick: () => show([]) }),
+    ),
   );
 }

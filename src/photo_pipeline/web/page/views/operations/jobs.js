@@ -1,8 +1,8 @@
 // The list of jobs, each with its progress and a link to its photos.
 
-import { useLoaded } from "../../parts/hooks.js";
+import { useFocusFallback, useLoaded } from "../../parts/hooks.js";
 import { keptText, waitingText } from "../../parts/job-notes.js";
-import { h } from "../../parts/preact.js";
+import { h, useRef } from "../../parts/preact.js";
 import { undoDeletionJob } from "../../parts/restore.js";
 import { t } from "../../parts/text.js";
 import { button, dayAndTime, duration, icon, listed, toast } from "../../parts/ui.js";
@@ -54,7 +54,7 @@ export function jobsSection({ items: jobs, hasMore }, read, showMore) {
     h(
       "ul",
       {},
-      jobs.map((job) => row(job, undoingJob(job, jobs), emptyings, change)),
+      jobs.map((job) => h(JobRow, { key: job.id, job, undoing: undoingJob(job, jobs), emptyings, change })),
     ),
     hasMore && button(t("operations.earlierJobs"), { onClick: showMore }),
   );
@@ -84,8 +84,10 @@ function undoingJob(job, jobs) {
   return jobs.find((other) => isUndo(other) && isWhole(other));
 }
 
-/** @param {Api.JobDocument} job */
-function row(job, undoing, emptyings, change) {
+/** The row takes the focus when a job's end removes its buttons. */
+function JobRow({ job, undoing, emptyings, change }) {
+  const ref = useRef(null);
+  useFocusFallback(ref, () => ref.current.focus({ preventScroll: true }));
   const title = describe(job);
   const over = job.total - job.left;
   const act = (text, state) =>
@@ -99,7 +101,7 @@ function row(job, undoing, emptyings, change) {
   const undo = !undoing && undoOf(job);
   return h(
     "li",
-    { key: job.id, "data-state": job.state },
+    { ref, tabindex: -1, "data-state": job.state },
     h("b", {}, title),
     h("p", {}, origin(job)),
     !waits(job) && h("progress", { max: Math.max(1, job.total), value: job.total ? over : 1, "aria-label": title }),

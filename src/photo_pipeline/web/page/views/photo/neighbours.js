@@ -3,7 +3,7 @@
 import { fetchJson } from "../../service/api.js";
 import { parameters } from "../../service/chosen.js";
 import { currentList, PARTIAL } from "../../service/lists.js";
-import { merge, photos } from "../../service/photos.js";
+import { merge, photos, sortKey } from "../../service/photos.js";
 
 const MAX_PAGES = 50; // in a large library, a search can return empty pages before its next hit
 const SOME = 5; // one may be about to be deleted
@@ -41,15 +41,10 @@ export async function readNeighbours(id) {
     return (listedNeighbours(id) ?? known).map((photo) => photo ?? null);
   }
   const terms = known ? parameters(currentList().terms) : [];
+  const cursor = photos.has(id) ? sortKey(photos.get(id)) : id; // the API does not know the `order` of an upload
   const read = async (found, order) => {
     if (found !== undefined) return found;
-    const query = new URLSearchParams([
-      ...terms,
-      ["limit", SOME],
-      ["order", order],
-      ["cursor", photos.get(id)?.order ?? id],
-      PARTIAL,
-    ]);
+    const query = new URLSearchParams([...terms, ["limit", SOME], ["order", order], ["cursor", cursor], PARTIAL]);
     for (let n = 0; n < MAX_PAGES; n += 1) {
       const page = await fetchJson(`/photos?${query}`).catch(() => ({ items: [] }));
       const photo = page.items.map(merge).find(isThere);

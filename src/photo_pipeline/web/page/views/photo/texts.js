@@ -5,7 +5,16 @@ import { useMount } from "../../parts/hooks.js";
 import { h, useLayoutEffect, useRef, useState } from "../../parts/preact.js";
 import { format, t, textAt } from "../../parts/text.js";
 import { button, toast } from "../../parts/ui.js";
-import { draftOf, isConflict, keepDraft, onDraftSaved, saveDraft } from "../../service/drafts.js";
+import {
+  draftOf,
+  dropDraft,
+  keepDraft,
+  noticeStored,
+  onDraftSaved,
+  overruleRival,
+  rivalOf,
+  saveDraft,
+} from "../../service/drafts.js";
 import { fieldText, isSameText } from "../../service/fields.js";
 import { galleryUrl } from "../../service/lists.js";
 import { isFixed, mayEdit } from "../../service/session.js";
@@ -76,17 +85,17 @@ function TextField({ photo, name, saved }) {
   const label = t(`photo.texts.${name}.name`);
   const isJson = name === "metadata";
   const stored = fieldText(photo, name);
+  noticeStored(photo, name);
   const draft = draftOf(id, name);
+  const rival = rivalOf(id, name);
   const [typed, setTyped] = useState(draft ?? stored);
   const [status, setStatus] = useState(isFixed(name) ? t("photo.fixed") : "");
   const [isInvalid, setInvalid] = useState(null);
+  const [pendingSaves, setPendingSaves] = useState(0);
   const input = useRef(null);
   const unchanged = isSameText(typed, stored, name) ? typed : stored; // a trailing space or comma stays
   const value = draft ?? unchanged;
 
-  useLayoutEffect(() => {
-    if (isConflict(id, name, stored)) setStatus(t("photo.changedMeanwhile", { text: stored || "–" }));
-  }, [stored]);
   useLayoutEffect(() => fitHeight(input.current), [value]);
   useMount(() => save); // leaving the view also leaves the field
   useMount(() => onDraftSaved(id, name, showSaved));
@@ -97,6 +106,7 @@ function TextField({ photo, name, saved }) {
   }
 
   async function save() {
+    setPendingSaves((n) => n + 1);
     try {
       await saveDraft(id, name);
     } catch (error) {
@@ -106,11 +116,30 @@ function TextField({ photo, name, saved }) {
       setStatus(t("photo.notSaved", { reason }));
       if (!input.current) toast(t("photo.textNotSaved", { name: label, reason }));
     }
+    setPendingSaves((n) => n - 1);
+  }
+
+  function keepMine() {
+    overruleRival(id, name);
+    input.current.focus();
+    save();
+  }
+
+  function takeTheirs() {
+    dropDraft(id, name);
+    setTyped(rival);
+    setStatus("");
+    input.current.focus();
+  }
+
+  function statusText() {
+    if (rival !== undefined) return t("photo.changedMeanwhile", { text: rival || "–" });
+    return pendingSaves > 0 && draft !== undefined ? t("photo.saving") : status;
   }
 
   function onInput() {
     const text = input.current.value;
-    keepDraft(id, name, text, stored);
+    keepDraft(photo, name, text);
     setTyped(text);
     setStatus("");
     setInvalid(null);
@@ -128,7 +157,7 @@ function TextField({ photo, name, saved }) {
     "p",
     {},
     h("label", { for: `text-${name}`, class: isJson ? "unseen" : null }, label),
-    h("small", { role: "status", id: `state-${name}` }, status),
+    h("small", { role: "status", id: `state-${name}` }, statusText()),
     h("textarea", {
       ref: input,
       id: `text-${name}`,
@@ -146,6 +175,13 @@ function TextField({ photo, name, saved }) {
       onBlur: save,
       onKeyDown,
     }),
+    rival !== undefined &&
+      h(
+        "span",
+        { class: "row" },
+        button(t("photo.keepMine"), { onClick: keepMine }),
+        button(t("photo.takeTheirs"), { onClick: takeTheirs }),
+      ),
   );
 }
 

@@ -10,12 +10,12 @@ import { button, emptyView, go, linkButton } from "../../parts/ui.js";
 import { maySetPrivate, openVisibilityDialog } from "../../parts/visibility.js";
 import { fetchJson } from "../../service/api.js";
 import { galleryUrl, listOf } from "../../service/lists.js";
-import { isRejected, listen } from "../../service/photos.js";
+import { listen } from "../../service/photos.js";
 import { isFixed, mayEdit } from "../../service/session.js";
 import { openLinks } from "../../sharing/links.js";
 import { batchOf, onBatch } from "../../uploads/batches.js";
 import { choose } from "../../uploads/choose.js";
-import { namesNode, problemCounts, timeLeft, title } from "../../uploads/messages.js";
+import { heldCounts, namesNode, problemCounts, timeLeft, title } from "../../uploads/messages.js";
 import { leaveOut } from "../../uploads/missing.js";
 import { creditChosen } from "../gallery/selection/credit.js";
 import { Squares } from "./grid.js";
@@ -111,11 +111,9 @@ function focusOn(node) {
 function progressNodes(batch, { total, over, ready, held, sending, untracked, work, failed, left }, by) {
   const unkept = sending.filter((photo) => photo.unkept).length;
   const cut = sending.some((photo) => photo.cut);
-  const rejected = held.filter(isRejected).length;
   const states = [
     ready.length > 0 && t("uploads.ready", { n: ready.length }),
-    held.length > rejected && t("uploads.held", { n: held.length - rejected }),
-    rejected > 0 && t("review.facts.rejected", { n: rejected }),
+    ...heldCounts(held),
     untracked > 0 && t("uploads.photosUploaded", { n: untracked }),
     work > 0 && t("uploads.inWork", { n: work }),
     sending.length > 0 && t(cut ? "uploads.cutOff" : "uploads.sending", { n: sending.length }),

@@ -15,6 +15,10 @@ import { latest } from "../verdicts.js";
 import { awaitsCover } from "../viewer.js";
 import { PAGE } from "../waiting.js";
 
+const FORM_NOTICES = ["changedDuringForm", "leftDuringForm"];
+
+const scrollToNotice = (notice) => notice?.scrollIntoView({ block: "nearest" });
+
 /**
  * @param {object} props
  * @param {import("./state.js").ReviewState} props.state
@@ -72,6 +76,8 @@ export function Panel({ state, picture, actions, shortcuts }) {
     originalNotice(item, state.unveiled),
     why(item),
     watermark(item),
+    FORM_NOTICES.includes(state.change) &&
+      h("p", { ref: scrollToNotice, class: "changed", role: "alert" }, t(`review.${state.change}`)),
     form?.verdict === "approve" && approveForm(settle, closeForm),
     form?.verdict === "reject" &&
       h(RejectForm, { photo: item, configured: state.reasons, shortcuts, settle, stay: closeForm }),

@@ -60,7 +60,7 @@ export function SingleView({ query, id }) {
   useMount(() => {
     read();
     const isListed = (photoId) => state.items.some((one) => one.id === photoId);
-    return onChanges(isListed, () => !state.form && read());
+    return onChanges(isListed, read);
   });
   useLayoutEffect(() => {
     if (state.next) preload(state.next);
@@ -149,6 +149,8 @@ export function SingleView({ query, id }) {
     state.form = { verdict, item };
     afterRender(() => {
       const form = root.current.querySelector("form");
+      if (state.keptStatement?.id === item.id) form.elements.statement.value = state.keptStatement.text;
+      state.keptStatement = null;
       form.scrollIntoView({ block: "end" });
       // On a phone, the top matters more: its options must be set before a reason sends the rejection.
       form.firstElementChild.scrollIntoView({ block: "nearest" });
@@ -186,7 +188,7 @@ export function SingleView({ query, id }) {
     form.isSending = false;
     await read();
     // A verdict on a photo that has changed would be refused again.
-    if (state.form === form && lookKey(state.current) !== lookKey(item)) state.form = null;
+    if (state.form === form && state.change === "changedDuringForm") closeForm();
     redraw();
     return false;
   }
@@ -233,6 +235,8 @@ export function SingleView({ query, id }) {
   }
 
   function closeForm() {
+    const statement = root.current?.querySelector("[name=statement]");
+    if (state.change === "changedDuringForm") state.keptStatement = { id: item.id, text: statement?.value };
     state.form = null;
     redraw();
   }

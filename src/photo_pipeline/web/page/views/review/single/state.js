@@ -17,6 +17,8 @@ export class ReviewState {
   unconfirmed = []; // the items of an Undo that the API has not confirmed; its message must stay
   /** @type {{verdict: "approve" | "reject", item: Api.ReviewItem, isSending?: boolean}} The open form for a statement or a reason. */
   form = null;
+  /** @type {{id: string, text: string}} The statement of a form that was closed because its photo had changed. */
+  keptStatement = null;
   #at = 0;
   #change = null; // the `id` of the photo that has changed while it was shown, and the `kind` of that change
   #firstId;
@@ -41,8 +43,15 @@ export class ReviewState {
     return this.form?.item ?? this.current;
   }
 
-  /** @returns {"changed" | "covered"} What has happened to the shown photo while the moderator looked at it, if anything. */
+  /**
+   * What has happened to the shown photo while the moderator looked at it, if anything.
+   * @returns {"changed" | "covered" | "changedDuringForm" | "leftDuringForm"}
+   */
   get change() {
+    if (this.form && !this.form.isSending) {
+      if (this.form.item.id !== this.current?.id) return "leftDuringForm";
+      if (lookKey(this.form.item) !== lookKey(this.current)) return "changedDuringForm";
+    }
     const isOfShown = this.shown === this.current && this.current?.id === this.#change?.id;
     return isOfShown ? this.#change?.kind : null;
   }
@@ -51,11 +60,11 @@ export class ReviewState {
     return this.items[this.#at + 1];
   }
 
-  /** @returns {Promise<Api.ReviewItem>} The photo that was shown, if that has left the queue. Throws ApiError. */
+  /** @returns {Promise<Api.ReviewItem>} The photo that was shown, if that has left the queue and the screen. Throws ApiError. */
   async read() {
     const edits = this.#edits;
     const [{ items: first, next, begun, reasons }] = await Promise.all([readWaiting(this.cause), recall()]);
-    const wanted = () => this.current?.id ?? this.#firstId;
+    const wanted = () => this.form?.item.id ?? this.current?.id ?? this.#firstId;
     const id = wanted();
     const beyond = next && id && !first.some((item) => item.id === id) && (await readOne(this.cause, id));
     const hasMovedOn = wanted() !== id || edits !== this.#edits;
@@ -63,7 +72,7 @@ export class ReviewState {
     const items = undecided(beyond ? [beyond, ...first] : first, begun);
     const changed = this.complete !== !next || !areSame(items, this.items);
     const index = items.findIndex((item) => item.id === id);
-    const gone = index < 0 ? this.current : undefined;
+    const gone = index < 0 && !this.form ? this.current : undefined;
     if (this.unveiled && this.current && index >= 0 && lookKey(items[index]) !== lookKey(this.current))
       this.#change = { id, kind: kindOfChange(this.current, items[index]) };
     this.reasons = reasons;
@@ -99,6 +108,7 @@ export class ReviewState {
   /** Remove a photo after its verdict. */
   remove({ id }) {
     this.items = this.items.filter((item) => item.id !== id);
+    this.form = null;
     this.move(0);
   }
 
@@ -108,12 +118,12 @@ export class ReviewState {
     this.items = [...items, ...this.items.filter((item) => !ids.includes(item.id))];
     this.#edits += 1;
     this.error = null;
+    this.form = null;
     this.#moveTo(0);
   }
 
   #moveTo(index) {
     this.#at = Math.max(0, Math.min(this.items.length - 1, index));
-    if (this.form?.item.id !== this.current?.id) this.form = null;
   }
 }
 
