@@ -45,8 +45,9 @@ async def open_photo(browser: Browser) -> AsyncIterator[Open]:
     for context in contexts:
         await context.close()
     complaints = [text for seen in watched for text in seen.complaints]
-    # Tests cut the line, and type invalid values.
-    assert [text for text in complaints if not re.search("net::ERR|status of 400", text)] == []
+    # Tests cut the line, type invalid values, and change a photo while a text is being typed.
+    expected = "net::ERR|status of (400|412)"
+    assert [text for text in complaints if not re.search(expected, text)] == []
 
 
 async def _shows(page: Page, number: int) -> None:

@@ -227,6 +227,25 @@ async def test_text_of_another_client_is_not_overwritten_unasked(
     assert (await site.status()).title == title
 
 
+async def test_alt_text_of_another_client_is_not_overwritten(site: Site, page: Page) -> None:
+    await site.open("photos")
+    await page.locator(f'a.tile[href$="{site.id}"]').press("x")
+    await page.keyboard.press("t")
+    field = page.locator("dialog textarea")
+    await field.fill("Mine")
+    await site.client.update(site.id, alt_text="Theirs")
+    await field.press("Enter")
+    await expect(page.get_by_text("Someone else changed this to: Theirs")).to_be_visible()
+    await site.button("Use their text").click()
+    await expect(field).to_have_value("Theirs")
+    assert (await site.status()).alt_text == "Theirs"
+
+    await field.fill("Ours")
+    await field.press("Enter")
+    await expect(page.locator("dialog [role=status]")).to_have_text("Saved")
+    assert (await site.status()).alt_text == "Ours"
+
+
 async def test_keywords_of_a_selection_survive_a_lost_connection(site: Site, page: Page) -> None:
     await site.open("photos")
     await page.locator("a.tile").first.press("x")

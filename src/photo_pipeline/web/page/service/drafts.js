@@ -26,6 +26,7 @@ const staleError = () => new ApiError(STALE, { code: "precondition_failed" });
 const drafts = new Map();
 const saves = new EventTarget();
 const keyOf = (id, name) => `${id} ${name}`;
+const draftsOfPhoto = (id) => [...drafts.values()].filter((draft) => draft.id === id);
 
 export const draftOf = (id, name) => drafts.get(keyOf(id, name))?.text;
 
@@ -76,7 +77,9 @@ export function onDraftSaved(id, name, listener) {
 /** Send the draft of a field, if there is one. Throws ApiError, also if the draft has a rival. */
 export async function saveDraft(id, name) {
   const key = keyOf(id, name);
-  while (drafts.get(key)?.saving) await drafts.get(key).saving.catch(() => {}); // else the older text could arrive last
+  // One request per photo at a time: each needs the revision that the one before has made.
+  const running = () => draftsOfPhoto(id).find(({ saving }) => saving)?.saving;
+  while (running()) await running().catch(() => {});
   const draft = drafts.get(key);
   if (!draft) return;
   if (rivalOf(id, name) !== undefined) throw staleError();
@@ -88,7 +91,7 @@ export async function saveDraft(id, name) {
   draft.saving = fetchJson(`/photos/${id}`, { method: "PATCH", body, type, revision });
   try {
     const response = await draft.saving;
-    noticeStored(response, name);
+    for (const one of draftsOfPhoto(id)) noticeStored(response, one.name);
     draft.base = text;
     draft.replaceable = fieldText(response, name); // the API may have normalized the text
     draft.sent = undefined;

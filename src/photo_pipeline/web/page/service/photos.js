@@ -110,7 +110,7 @@ const KEPT = [
 ];
 
 /** The API's sort key of a photo: its id, with the upload time as its prefix if the upload came later. */
-export function sortKey({ id, created_at }) {
+export function sortKey(/** @type {Pick<Photo, "id" | "created_at">} */ { id, created_at }) {
   const uploaded = Date.parse(created_at);
   return uploaded - timeOf(id) < 1000 ? id : idPrefix(uploaded) + id.slice(13);
 }

@@ -3,18 +3,10 @@
 import { Fold } from "../../parts/fold.js";
 import { useMount } from "../../parts/hooks.js";
 import { h, useLayoutEffect, useRef, useState } from "../../parts/preact.js";
+import { rivalChoice, rivalStatus } from "../../parts/rival-text.js";
 import { format, t, textAt } from "../../parts/text.js";
 import { button, toast } from "../../parts/ui.js";
-import {
-  draftOf,
-  dropDraft,
-  keepDraft,
-  noticeStored,
-  onDraftSaved,
-  overruleRival,
-  rivalOf,
-  saveDraft,
-} from "../../service/drafts.js";
+import { draftOf, keepDraft, noticeStored, onDraftSaved, saveDraft } from "../../service/drafts.js";
 import { fieldText, isSameText } from "../../service/fields.js";
 import { galleryUrl } from "../../service/lists.js";
 import { isFixed, mayEdit } from "../../service/session.js";
@@ -87,7 +79,6 @@ function TextField({ photo, name, saved }) {
   const stored = fieldText(photo, name);
   noticeStored(photo, name);
   const draft = draftOf(id, name);
-  const rival = rivalOf(id, name);
   const [typed, setTyped] = useState(draft ?? stored);
   const [status, setStatus] = useState(isFixed(name) ? t("photo.fixed") : "");
   const [isInvalid, setInvalid] = useState(null);
@@ -95,6 +86,7 @@ function TextField({ photo, name, saved }) {
   const input = useRef(null);
   const unchanged = isSameText(typed, stored, name) ? typed : stored; // a trailing space or comma stays
   const value = draft ?? unchanged;
+  const ownStatus = pendingSaves > 0 && draft !== undefined ? t("photo.saving") : status;
 
   useLayoutEffect(() => fitHeight(input.current), [value]);
   useMount(() => save); // leaving the view also leaves the field
@@ -119,29 +111,15 @@ function TextField({ photo, name, saved }) {
     setPendingSaves((n) => n - 1);
   }
 
-  function keepMine() {
-    overruleRival(id, name);
-    input.current.focus();
-    save();
-  }
-
-  function takeTheirs() {
-    dropDraft(id, name);
-    setTyped(rival);
+  function show(text) {
+    setTyped(text);
     setStatus("");
-    input.current.focus();
-  }
-
-  function statusText() {
-    if (rival !== undefined) return t("photo.changedMeanwhile", { text: rival || "–" });
-    return pendingSaves > 0 && draft !== undefined ? t("photo.saving") : status;
   }
 
   function onInput() {
     const text = input.current.value;
     keepDraft(photo, name, text);
-    setTyped(text);
-    setStatus("");
+    show(text);
     setInvalid(null);
   }
 
@@ -157,7 +135,7 @@ function TextField({ photo, name, saved }) {
     "p",
     {},
     h("label", { for: `text-${name}`, class: isJson ? "unseen" : null }, label),
-    h("small", { role: "status", id: `state-${name}` }, statusText()),
+    h("small", { role: "status", id: `state-${name}` }, rivalStatus(id, name) || ownStatus),
     h("textarea", {
       ref: input,
       id: `text-${name}`,
@@ -175,13 +153,7 @@ function TextField({ photo, name, saved }) {
       onBlur: save,
       onKeyDown,
     }),
-    rival !== undefined &&
-      h(
-        "span",
-        { class: "row" },
-        button(t("photo.keepMine"), { onClick: keepMine }),
-        button(t("photo.takeTheirs"), { onClick: takeTheirs }),
-      ),
+    rivalChoice(id, name, input, { save, show }),
   );
 }
 

@@ -2,6 +2,7 @@
 
 import { useMount } from "../../../parts/hooks.js";
 import { h, useRef, useState } from "../../../parts/preact.js";
+import { rivalChoice, rivalStatus } from "../../../parts/rival-text.js";
 import { t } from "../../../parts/text.js";
 import { button, openDialog, toast } from "../../../parts/ui.js";
 import { apiUrl } from "../../../service/api.js";
@@ -41,16 +42,17 @@ function AltTextRow({ photo }) {
   const [defaultValue] = useState(draftOf(photo.id, NAME) ?? photo.alt_text ?? "");
   const [status, setStatus] = useState(null);
   const field = useRef(null);
-  const stored = useRef(photo.alt_text ?? "");
+  const stored = useRef({ id: photo.id, revision: photo.read, alt_text: photo.alt_text }); // what the field began with
   useMount(() => save); // closing the dialog also leaves the field
   useMount(() => onDraftSaved(photo.id, NAME, showSaved));
 
   function showSaved(response) {
-    stored.current = response.alt_text ?? "";
+    stored.current = response;
     setStatus(draftOf(photo.id, NAME) === undefined ? t("photo.saved") : null);
   }
 
   async function save() {
+    if (draftOf(photo.id, NAME) !== undefined) setStatus(t("photo.saving"));
     try {
       await saveDraft(photo.id, NAME);
     } catch (error) {
@@ -59,8 +61,14 @@ function AltTextRow({ photo }) {
     }
   }
 
+  function show(text) {
+    field.current.value = text;
+    stored.current = { ...stored.current, alt_text: text };
+    setStatus(null);
+  }
+
   function onInput() {
-    keepDraft(photo.id, NAME, field.current.value, stored.current);
+    keepDraft(stored.current, NAME, field.current.value);
   }
 
   function onKeyDown(event) {
@@ -78,7 +86,7 @@ function AltTextRow({ photo }) {
     h(
       "div",
       {},
-      h("p", {}, h("b", {}, photo.filename), h("small", { role: "status" }, status)),
+      h("p", {}, h("b", {}, photo.filename), h("small", { role: "status" }, rivalStatus(photo.id, NAME) || status)),
       h("textarea", {
         ref: field,
         defaultValue,
@@ -91,6 +99,7 @@ function AltTextRow({ photo }) {
         onChange: save,
         onKeyDown,
       }),
+      rivalChoice(photo.id, NAME, field, { save, show }),
     ),
   );
 }
