@@ -254,6 +254,16 @@ async def test_hourly_chart_is_the_same_in_every_browser(
                     await page.reload()
 
 
+async def test_number_in_the_chart_stays_on_one_line_on_a_phone(page: Page) -> None:
+    async with operations() as service:
+        for _ in range(13):
+            await service.add(finished_at=utc_now())
+        await page.set_viewport_size({"width": 390, "height": 800})
+        await page.goto(f"{service.url}/#/operations")
+        tower = page.locator(".tower[data-most='13']")
+        assert await tower.evaluate("node => getComputedStyle(node, '::before').height") == "20px"
+
+
 async def test_delayed_job_can_be_undone(page: Page, seen: Seen) -> None:
     async with operations() as service:
         ids = [await service.add(filename=f"{number}.jpg") for number in range(3)]

@@ -160,7 +160,7 @@ async def test_owner_empties_a_full_trash_to_upload(
     await page.keyboard.press("Enter")
     await expect(page.get_by_role("link", name="Trash")).to_be_visible()
     await drop(page, [CAT])
-    await page.get_by_role("link", name="1 failed").click(timeout=DEADLINE_MS)
+    await page.get_by_role("link", name="1 not uploaded").click(timeout=DEADLINE_MS)
     await expect(page.get_by_text("the trash is full")).to_be_visible()
 
     await page.get_by_role("link", name="Trash").click()
