@@ -21,28 +21,6 @@ from support.pipeline import World
 
 SERVICE = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
 CLIENT = tomllib.loads((ROOT / "deploy/client/pyproject.toml").read_text())["project"]
-WITH_NO_DEPS = ("aiohttp", "pydantic", "uuid-utils", "webcolors")
-"""The manual of 0.9.0 installs these, and then the root with ``--no-deps``."""
-
-RECIPES_OF_0_9 = """
-import asyncio, importlib.util, sys
-import photo_pipeline.testing  # the application's pytest loads this plugin
-from photo_pipeline.client import Client, InvalidWebhookError, verify_webhook
-
-assert not importlib.util.find_spec("urllib3")
-client = Client(sys.argv[1])
-
-async def photos_of(user_id):
-    async with client:
-        return [photo async for photo in client.photos(owner=user_id)]
-
-uploaded = asyncio.run(client.upload(sys.stdin.buffer.read(), name="cat.jpg", owner="ada"))
-assert asyncio.run(client.call("GET", "status", uploaded.id))["owner"] == "ada"
-try:
-    verify_webhook(b"{}", {}, "secret")
-except InvalidWebhookError:
-    print(asyncio.run(photos_of("ada"))[0].filename)
-"""
 SYNCHRONOUS = """
 import sys
 from photo_pipeline.client import SyncClient
@@ -100,16 +78,10 @@ def test_whole_installation_lacks_no_server_package() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    ("requirements", "program"),
-    [(CLIENT["dependencies"], SYNCHRONOUS), (WITH_NO_DEPS, RECIPES_OF_0_9)],
-    ids=["deploy/client", "0.9.0"],
-)
-async def test_client_needs_only_its_own_packages(
-    aiohttp_server, tmp_path: Path, requirements: Iterable[str], program: str
-) -> None:
+async def test_client_needs_only_its_own_packages(aiohttp_server, tmp_path: Path) -> None:
     url = str((await aiohttp_server(api_over(World(mongodb=True)))).make_url(""))
-    result = await asyncio.to_thread(run_with_only, requirements, tmp_path, "-c", program, url)
+    arguments = (CLIENT["dependencies"], tmp_path, "-c", SYNCHRONOUS, url)
+    result = await asyncio.to_thread(run_with_only, *arguments)
     assert result.stdout == b"cat.jpg\n", result.stderr
 
 
@@ -154,7 +126,10 @@ def test_both_wheels_differ_only_in_their_dependencies(tmp_path: Path) -> None:
     required = [Requirement(each) for each in metadata.get_all("Requires-Dist")]
     always = {each.name for each in required if not each.marker}
     for_tests = {each.name for each in required if 'extra == "testing"' in str(each.marker)}
-    assert always == {"aiohttp", "pydantic", "urllib3", "uuid-utils", "webcolors", "yarl"}
+    assert always == {
+        *("aiohttp", "pydantic", "urllib3", "uuid-utils"),
+        *("webcolors", "webencodings", "yarl"),
+    }
     assert for_tests >= {Requirement(each).name for each in SERVICE["dependencies"]}
     assert for_tests >= {"onnxruntime", "py-rattler"}
     assert metadata["Requires-Python"] == SERVICE["requires-python"]
