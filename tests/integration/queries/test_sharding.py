@@ -9,13 +9,20 @@ import pymongo
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
+from photo_pipeline.api.services.pictures.served_photos import ServedPhotos
+from photo_pipeline.domain.shares import Share
+from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage import estimates
+from photo_pipeline.storage.mongo.access.credentials import MongoShares
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.mongo.picture_records import MongoPictureRecords
 from photo_pipeline.storage.mongo.queries import horizon
 from photo_pipeline.tools.embedded.mongod import find_mongod
 from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
 from support import many_photos
+from support.pipeline import make_photo
+from support.servers.cluster import embedded_replica_set
 
 PATHS = (
     *("/counts", "/review", "/days", "/days?by=taken&limit=3"),
@@ -132,3 +139,48 @@ async def test_sharding_changes_neither_responses_nor_documents_read(
     monkeypatch.setattr(estimates, "EXACT_UP_TO", 100)
     monkeypatch.setattr(horizon, "MAX_CANDIDATES", 500)
     await compare([f"{path}&partial=true" for path in PATHS if path.startswith("/photos")])
+
+
+async def check_reads_for_guests(database):
+    """Read photos with their shares, with the API's read concern and read preference."""
+    photos = [make_photo() for _ in range(40)]
+    for photo in photos:
+        await MongoPhotos(database).insert(photo)
+    now = datetime.now(UTC).replace(microsecond=0)
+    fields = {"owner": "ada", "folder": "Smith", "view": "guest", "issuer": None, "created_at": now}
+    share = Share(id="1" * 32, expires_at=now + timedelta(days=1), **fields)
+    expired = Share(id="2" * 32, expires_at=now, **fields)
+    shares = MongoShares(database)
+    served = ServedPhotos(MongoPictureRecords(database))
+
+    async def read_all(share_id):
+        found = await asyncio.gather(*(served.get(photo.id, share_id) for photo in photos))
+        assert [each.photo.id for each in found] == [photo.id for photo in photos]
+        assert not any(each.stale for each in found)
+        return {each.share for each in found}
+
+    async with AsyncExitStack() as stack:
+        stack.push_async_callback(served.close)
+        assert await read_all(share.id) == {None}  # their collection does not exist yet
+        await shares.add(share)
+        await shares.add(expired)
+        assert await read_all(share.id) == {share}
+        assert await read_all(expired.id) == {None}
+        for photo in photos:  # alone, a photo is read from one shard, which may lack the shares
+            assert (await served.get(photo.id, share.id)).share == share
+        with pytest.raises(UnknownPhotoError):
+            await served.get("unknown", share.id)
+        await shares.remove(share.id)
+        assert await read_all(share.id) == {None}
+
+
+@pytest.mark.long
+async def test_a_share_is_read_with_the_photos_of_each_shard(sharded, shards):
+    await check_reads_for_guests(sharded)
+    assert all([await shard["photos"].count_documents({}) for shard in shards])
+
+
+@pytest.mark.long
+async def test_a_share_is_read_with_its_photos_from_a_replica_set(tmp_path):
+    async with embedded_replica_set(tmp_path) as (url, _), open_database(url) as database:
+        await check_reads_for_guests(database)
