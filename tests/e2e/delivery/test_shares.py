@@ -4,14 +4,18 @@ The site lets caches keep all that they can, and has no purge URL. So nothing is
 because a cache was purged.
 """
 
+import io
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from pathlib import Path
 from typing import Any
+from zipfile import ZipFile
 
 import aiohttp
+import numpy as np
 import pytest
+from PIL import Image
 from yarl import URL
 
 from photo_pipeline.api.access.api_keys.keys import key_line
@@ -19,6 +23,7 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo.client import Database
 from support.owners import KEYS, OPERATOR, Caller
+from support.paths import SAMPLES
 from support.servers.commands import run_command
 from support.servers.ports import own_ports
 from support.servers.processes import Fleet, Space
@@ -34,6 +39,17 @@ resize.sizes = [160, 320]
 resize.delivery = true
 watermark.renditions = ["320"]
 detect = false
+
+[gated]
+gate = "hold"
+resize = { sizes = [160, 320], delivery = true }
+watermark.renditions = ["320"]
+detect = { rendition = "320", detectors = ["unsafe"], review = 0 }
+
+[blurred]
+resize = { sizes = [160, 320], delivery = true }
+watermark.renditions = ["320"]
+detect = { rendition = "320", detectors = ["faces"], blur_faces = ["320-watermarked"] }
 """
 ISSUER = "photo_back-end"
 SHOOT = {"owner": "ada", "folder": "Smith"}
@@ -80,6 +96,22 @@ class Guest:
         """Return the statuses of the pictures. A redirect to S3 would outlive the share."""
         anybody = replace(self.browser, secret="")
         return {await anybody.status(url, allow_redirects=False) for url in self.urls}
+
+    async def load(self, url: str) -> bytes:
+        async with replace(self.browser, secret="").request("GET", url) as response:
+            assert response.status == 200, url
+            return bytes(await response.read())
+
+    async def aspect_ratios(self) -> set[float]:
+        """Return the rounded aspect ratios in the list, of the pictures, and of the download."""
+        (photo,) = (await self.browser.json("/photos"))["items"]
+        sizes = [(rendition["width"], rendition["height"]) for rendition in photo["renditions"]]
+        files = [await self.load(url) for url in self.urls]
+        with ZipFile(io.BytesIO(await self.load(self.download_link))) as download:
+            (name,) = download.namelist()
+            files.append(download.read(name))
+        sizes += [Image.open(io.BytesIO(file)).size for file in files]
+        return {round(width / height, 1) for width, height in sizes}
 
     async def download(self) -> int:
         return await replace(self.browser, secret="").status(
@@ -217,3 +249,61 @@ async def _end_shares(site: Site, space: Space, database: Database, keys: Path) 
     assert await site.cache.status(f"/photos?token={guest.browser.secret}") == 401
     assert await guest.pictures() <= {403, 410}
     assert await guest.download() == 404
+
+
+async def test_no_cache_and_no_storage_link_outlives_a_picture(site: Site, fleet: Fleet) -> None:
+    guest = await site.guest()
+    await _crop_and_replace_the_photo(site, guest)
+    await _let_the_gate_hold_the_photo(site, guest, fleet)
+    await _blur_the_photo(site, guest)
+
+
+async def _crop_and_replace_the_photo(site: Site, guest: Guest) -> None:
+    assert await guest.aspect_ratios() == {1.5}
+    await site.send("PATCH", "/photos/{}", {"edit": {"crop": [0, 0, 0.4, 1]}})
+    assert await guest.has_photo()
+    assert await guest.aspect_ratios() == {0.6}
+
+    square_portrait = (SAMPLES / "astronaut.jpg").read_bytes()
+    assert await site.operator.replace_file(site.photo_id, square_portrait) == 202
+    await site.operator.json(f"/status/{site.photo_id}?wait=45")
+    assert await guest.has_photo()
+    assert await guest.aspect_ratios() == {1.0}
+
+
+async def _let_the_gate_hold_the_photo(site: Site, guest: Guest, fleet: Fleet) -> None:
+    path = f"/photos/{site.photo_id}/reprocess"
+    await site.operator.json(path, "POST", 202, json={"preset": "gated"})
+    assert (await guest.browser.json("/photos"))["items"] == []  # no worker can judge it yet
+    assert await guest.pictures() == {403}
+    assert await guest.download() == 404
+
+    await fleet.start("detect")
+    judged = await site.operator.json(f"/status/{site.photo_id}?wait=45")
+    assert (judged["status"], judged["moderation"]["verdict"]) == ("done", "review")
+    assert not await guest.has_photo()
+
+    await site.send("POST", "/review/{}", {"verdict": "approve"})
+    assert await guest.has_photo()
+
+
+async def _blur_the_photo(site: Site, guest: Guest) -> None:
+    *renditions, size = guest.urls
+    sharp_face = _face(await guest.load(size))
+    await site.send("POST", "/photos/{}/reprocess", {"preset": "blurred"})
+
+    (photo,) = (await guest.browser.json("/photos"))["items"]
+    (blurred,) = photo["renditions"]
+    assert blurred["name"] == "320-watermarked-blurred"
+    assert not photo.get("filename")
+    assert await replace(guest, urls=renditions).pictures() == {403}
+    blurred_face = _face(await guest.load(blurred["url"]))
+    face = _face(await guest.load(size))
+    assert np.abs(face - blurred_face).mean() < np.abs(face - sharp_face).mean()
+    assert await guest.download() == 404
+
+
+def _face(astronaut: bytes) -> np.ndarray:
+    """Return the grey levels of the face, whatever the picture's size."""
+    picture = Image.open(io.BytesIO(astronaut)).convert("L").resize((160, 160))
+    return np.asarray(picture.crop((58, 26, 82, 50)), float)
