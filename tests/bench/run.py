@@ -35,6 +35,7 @@ PARTS: Final = {
     "models": ("system.py models", _FEW),
     "stages": ("stages.py", "--rounds 1 --photos 1"),
     "kinds": ("kinds.py", "--rounds 1"),
+    "raw-files": ("raw_files.py", "--rounds 1"),
     "messages": ("system.py messages", _FEW),
     "formats": ("formats.py", "--photos 1 --widths 640"),
     "picture-quality": ("picture_quality.py", "--photos 1"),

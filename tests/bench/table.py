@@ -303,6 +303,20 @@ def _kinds(results: Results) -> str:
     return _with_note(block, results["kinds"])
 
 
+def _raw_files(results: Results) -> str:
+    heads = ("DNG", "`resize`, ms", "LibRaw, ms", "Relative CPU", "Peak memory, MB")
+    rows = (
+        (
+            f"{megapixels} megapixels",
+            *(f"{found[name]:.0f}" for name in ("resize_ms", "libraw_ms")),
+            f"{found['resize_ms'] / found['libraw_ms']:.1f}",
+            f"{found['peak_mb']:.0f}",
+        )
+        for megapixels, found in results["raw-files"]["ours"].items()
+    )
+    return _with_note(_table(heads, rows), results["raw-files"])
+
+
 def _listeners(results: Results) -> str:
     part = results["listeners"]
     ours = part["ours"]
@@ -521,6 +535,7 @@ BLOCKS: Final[Mapping[str, Callable[[Results], str]]] = {
     "s3": _s3,
     "stages": _stages,
     "kinds": _kinds,
+    "raw_files": _raw_files,
     "listeners": _listeners,
     "owners": _owners,
     "scaling": _scaling,
