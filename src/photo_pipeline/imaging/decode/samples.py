@@ -15,7 +15,7 @@ from photo_pipeline.imaging.decode.readers.deep_tiff import tiff_values
 from photo_pipeline.imaging.decode.readers.tiff import is_negative
 from photo_pipeline.imaging.modes import GREY_MODES, WHITE_16_BIT, WIDE_MODES, white_value
 
-DEEP_COLOUR: Final = ("RGB;16", "RGBA;16")  # Pillow's raw modes, without their byte order
+DEEP_COLOUR: Final = ("RGB;16", "RGBA;16", "RGBX;16")  # Pillow's raw modes, without byte order
 GREY_AND_ALPHA: Final = "LA;16B"  # a raw mode of PNG
 PLAIN_MODES: Final = frozenset({"L", "LA", "RGB", "RGBA"})
 BAND_PIXELS: Final = 1 << 16  # How many pixels are copied or converted at once, to save memory.

@@ -94,6 +94,7 @@ FILES = [
     (grey_png, "LA"),
     *((write, "RGB") for write in (tiff, planar_tiff, tiled_tiff)),
     (partial(tiff, extrasample="unassalpha"), "RGBA"),
+    (partial(tiff, extrasample="unspecified"), "RGBX"),  # such as a selection saved in Photoshop
 ]
 
 
