@@ -61,7 +61,7 @@ def jxl_blocks(data: bytes) -> Iterator[Block]:
 def _content(data: bytes, box: Box) -> bytes:
     if box.kind != b"brob":
         return data[box.start : box.end]
-    import imagecodecs  # noqa: PLC0415  # an extra, which only the sandbox loads
+    import imagecodecs  # noqa: PLC0415  # large, and the API never needs it
 
     try:
         compressed = data[box.start + 4 : box.end]  # after the type of the content
