@@ -81,16 +81,9 @@ def open_noted(
     Refuses a truncated file, even if its decoder fills in the missing pixels. A JPEG that lacks
     at most its last few blocks is accepted. *box* applies after the *edit*.
     """
-    decode = partial(_open, box=box, tolerance=tolerance, edit=edit, wide_gamut=wide_gamut)
-    try:
-        return decode(data, strict=True, first_frame=first_frame)
-    except UnreadableImageError:
-        if not _is_nearly_whole_jpeg(data):
-            raise
-        # Retry with an end marker.
-        opened = decode(data.rstrip(b"\xff") + EOI, strict=False)
-        note = Note("truncated_accepted", "The last bytes of the file are missing.")
-        return replace(opened, notes=(note, *opened.notes))
+    return _open_or_complete(
+        data, box, tolerance, edit, strict=True, first_frame=first_frame, wide_gamut=wide_gamut
+    )
 
 
 def open_upright(
@@ -123,9 +116,31 @@ def open_stored(
 
     With *wide_gamut*, a picture whose profile has colours that sRGB lacks is in Display P3.
     """
-    return _open(
+    return _open_or_complete(
         data, box, tolerance, None, strict=False, first_frame=first_frame, wide_gamut=wide_gamut
     )
+
+
+def _open_or_complete(
+    data: bytes,
+    box: int | None,
+    tolerance: float,
+    edit: PhotoEdit | None,
+    *,
+    strict: bool,
+    wide_gamut: bool,
+    first_frame: bool,
+) -> Opened:
+    """Call ``_open``, and again with an end marker for a JPEG that lacks only its last bytes."""
+    decode = partial(_open, box=box, tolerance=tolerance, edit=edit, wide_gamut=wide_gamut)
+    try:
+        return decode(data, strict=strict, first_frame=first_frame)
+    except UnreadableImageError:
+        if not _is_nearly_whole_jpeg(data):
+            raise
+        opened = decode(data.rstrip(b"\xff") + EOI, strict=False)
+        note = Note("truncated_accepted", "The last bytes of the file are missing.")
+        return replace(opened, notes=(note, *opened.notes))
 
 
 def _open(

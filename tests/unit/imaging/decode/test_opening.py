@@ -19,6 +19,7 @@ from photo_pipeline.imaging.decode.jpeg.truncation import hold_back_end
 from photo_pipeline.imaging.decode.opening import Opened, open_noted, open_upright
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.stages.resize import ResizeParameters, resize
+from photo_pipeline.stages.watermark import WatermarkParameters, watermark
 from support.hdr_photos import with_segment
 from support.paths import ROOT, SAMPLES
 from support.pictures import save
@@ -384,6 +385,48 @@ def test_a_jpeg_may_lack_its_last_bytes(progressive: bool) -> None:
     assert codes(cut) == ["truncated_accepted"]
     above_last_blocks = 0, 0, CAT.width, CAT.height - 17
     assert cut.image.crop(above_last_blocks) == open_upright(data).crop(above_last_blocks)
+
+
+@pytest.mark.parametrize("progressive", [False, True])
+@pytest.mark.parametrize("missing", [2, 40])
+def test_every_stage_opens_a_truncated_jpeg_that_was_accepted(
+    progressive: bool, missing: int
+) -> None:
+    data = save(CAT, "JPEG", quality=92, progressive=progressive)[:-missing]
+    assert open_upright(data) == open_noted(data).image
+
+
+def test_a_truncated_original_gets_its_watermark() -> None:
+    data = save(CAT, "JPEG", quality=92)[:-40]
+    parameters = WatermarkParameters(renditions=("original",), text="Ada")
+    (picture,) = watermark({"original": data}, parameters).pictures
+    assert (picture.width, picture.height) == CAT.size
+
+
+def with_a_scan_per_channel(image: Image.Image) -> bytes:
+    """Return a baseline JPEG that is not interleaved, made of the scans of three grey ones."""
+    files = [save(channel, "JPEG", quality=92) for channel in image.convert("YCbCr").split()]
+    frame = struct.Struct(">2sHBHHB")
+    size = image.height, image.width
+    grey_frame = frame.pack(b"\xff\xc0", 11, 8, *size, 1) + b"\1\x11\0"
+    colour_frame = frame.pack(b"\xff\xc0", 17, 8, *size, 3) + b"\1\x11\0\2\x11\0\3\x11\0"
+    scan_start = b"\xff\xda\0\x08\1"
+    tables, _ = files[0].split(scan_start)
+    data = tables.replace(grey_frame, colour_frame)
+    for number, file in enumerate(files, start=1):
+        _, scan = file.split(scan_start)
+        data += scan_start + bytes([number]) + scan[1:-2]
+    return data + b"\xff\xd9"
+
+
+def test_a_truncated_jpeg_needs_all_its_colours() -> None:
+    data = with_a_scan_per_channel(CAT)
+    assert codes(open_noted(data)) == []
+    assert codes(open_noted(data[:-10])) == ["truncated_accepted"]
+    last_scan_at = data.rindex(b"\xff\xda")
+    for length in (last_scan_at - 10, (last_scan_at + len(data)) // 2):
+        with pytest.raises(UnreadableImageError):
+            open_noted(data[:length])
 
 
 def test_an_appended_end_marker_does_not_hide_missing_bytes() -> None:

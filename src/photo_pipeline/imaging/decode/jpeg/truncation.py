@@ -75,18 +75,23 @@ def is_nearly_whole(data: bytes) -> bool:
     first_changed_row = min((box[1] for box in changes if box), default=None)
     if first_changed_row is None:
         return True
-    if "progressive" in first.info:
-        _, corner_height = FLAT_CORNER
-        is_in_last_rows = first_changed_row >= first.height - corner_height - 1  # chroma bleeds
-        return is_in_last_rows and _has_last_scan(data, channels=len(first.getbands()))
-    return not may_be_filled(first, 1) or is_whole(data, FASTEST_SCALE)
+    if "progressive" not in first.info and _end_marker_at(data) is not None:
+        # Stored photos have passed this check, and must stay editable.
+        return not may_be_filled(first, 1) or is_whole(data, FASTEST_SCALE)
+    _, corner_height = FLAT_CORNER
+    is_in_last_rows = first_changed_row >= first.height - corner_height - 1  # chroma bleeds
+    return is_in_last_rows and _has_last_scan(data, channels=len(first.getbands()))
+
+
+def _end_marker_at(data: bytes) -> int | None:
+    first_scan_at = head(data).end or 0  # a thumbnail before the scan has its own end marker
+    position = data.rfind(EOI, first_scan_at)
+    return None if position < 0 else position
 
 
 def _completions(data: bytes, scale: int) -> Iterator[Image.Image]:
     """Decode a JPEG at 1/*scale*, once with each of the FILLERS after its data."""
-    first_scan_at = head(data).end or 0  # a thumbnail before the scan has its own end marker
-    end = data.rfind(EOI, first_scan_at)
-    body = data if end < 0 else data[:end]
+    body = data[: _end_marker_at(data)]
     body = body.rstrip(b"\xff")  # a fill byte would turn a filler's first byte into a marker
     for filler in FILLERS:
         image = JpegImageFile(io.BytesIO(body + filler + EOI))
@@ -96,7 +101,7 @@ def _completions(data: bytes, scale: int) -> Iterator[Image.Image]:
 
 
 def _has_last_scan(data: bytes, channels: int) -> bool:
-    """Return whether the scans of a progressive JPEG reach the lowest bit of every coefficient."""
+    """Return whether the scans of a JPEG reach the lowest bit of every coefficient."""
     scan_headers = [data[start:end] for marker, start, end in segments(data).found if marker == SOS]
     finished = 0
     for scan_channels, *_, first, last, bits in scan_headers:  # ITU-T T.81, B.2.3
