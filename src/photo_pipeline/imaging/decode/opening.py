@@ -179,6 +179,7 @@ def _open(
             size = _wanted_size(source, decoding_box)
             region = None
             image, highlights = _converted(source, data, conversion, strict=strict)
+            image = plain(image)  # may copy, so only after the deep samples are freed
         else:
             source, size, region = _decoded(source, data, decoding_box, tolerance, strict=strict)
             image = plain(source)

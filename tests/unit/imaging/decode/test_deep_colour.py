@@ -108,6 +108,11 @@ def test_linear_light_has_no_bands(write, mode: str) -> None:
     assert opened.notes == ()
 
 
+def test_opaque_alpha_is_dropped() -> None:
+    data = png(np.dstack([LIGHT, LIGHT, LIGHT, np.ones_like(LIGHT)]))
+    assert open_noted(data).image.mode == "RGB"
+
+
 @pytest.mark.parametrize("turn", range(1, 9))
 def test_tiff_is_turned(turn: int) -> None:
     levels = (LEVELS + np.arange(16)[:, None]).astype(np.uint8)

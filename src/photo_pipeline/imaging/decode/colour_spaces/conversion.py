@@ -25,7 +25,6 @@ from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import (
 )
 from photo_pipeline.imaging.decode.playback import is_playable
 from photo_pipeline.imaging.decode.samples import Samples, bands, colour_mode, is_deep
-from photo_pipeline.imaging.modes import without_idle_alpha
 
 TABLE_SIZE: Final = 1 << 16  # of LINEAR_TO_SRGB: its darkest level spans 20 entries
 LINEAR_TO_SRGB: Final = (
@@ -85,7 +84,7 @@ class ColourConversion:
                 channels.append(_band(values[..., -1] / np.float32(samples.max_value)))
             image.paste(Image.merge(image.mode, channels), box)
         highlights = Highlights(levels, max_stops) if levels else None
-        return ConvertedPicture(without_idle_alpha(image), highlights)
+        return ConvertedPicture(image, highlights)
 
     def _measure(self, samples: Samples, tables: list[hdr.Light]) -> tuple[float, float]:
         """Return the peak, and the largest gain in stops: 0 if tone mapping changes nothing."""
