@@ -29,7 +29,7 @@ KEYS = {scope.value: make_key() for scope in Scope}
 
 PUBLIC = {
     *("getRendition", "getLiveness", "getReadiness", "uploadToAddress"),
-    *("getSession", "beginSession", "endSession", "describeTus"),
+    *("getSession", "beginSession", "endSession", "describeTus", "fetchDownloadLink"),
 }
 """These operations need no key. A new operation belongs here only if everybody may call it."""
 

@@ -109,7 +109,8 @@ async def test_a_visitor_gets_nothing_that_needs_a_key(site: Site) -> None:
             served |= {path} if status == 200 else set()
         status, cached, content = await view(site.visitor, path)
         assert (cached, EMAIL.encode() in content) == ("MISS", False), path
-        assert status in (401, 403) or path in OPEN, path
+        refusals = (404,) if path.endswith("/zip") else (401, 403)  # a link needs its secret
+        assert status in refusals or path in OPEN, path
         assert (await view(site.visitor, path, "HEAD"))[1] == "MISS", path
     assert served >= {*paths[:3], "/photos", "/owners/ada", f"/events/{photo_id}"}
 

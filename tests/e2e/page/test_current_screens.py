@@ -314,12 +314,13 @@ async def test_dock_follows_a_hold_and_spares_the_focus(site: Site, page: Page) 
 
     await site.open(f"photos/{photo_id}")
     await page.locator(".metadata summary").wait_for()
-    for summary in await page.locator(".facts summary").all():
-        await summary.focus()
-        box, dock_box = await summary.bounding_box(), await dock.bounding_box()
-        assert box is not None
-        assert dock_box is not None
-        assert box["y"] + box["height"] <= dock_box["y"]
+    # Focus and measure in one step, because sections that load later move the ones below them.
+    overlaps = await page.locator(".facts summary").evaluate_all("""(all) => all.map((summary) => {
+        summary.focus();
+        const dock = document.querySelector(".dock").getBoundingClientRect();
+        return summary.getBoundingClientRect().bottom - dock.top;
+    })""")
+    assert max(overlaps) <= 0
 
     await site.operator.json(f"/photos/{photo_id}/reports", "POST", json={"hold": True})
     await expect(dock).to_contain_text("0 photos ready")

@@ -95,7 +95,8 @@ async def test_photo_is_hidden_and_published_in_its_view(
     assert await violations(page) == []
 
     await page.get_by_role("button", name="Copy as HTML").click()
-    await expect(page.get_by_role("dialog")).to_contain_text("opens a photo that is not public")
+    await expect(page.get_by_role("dialog")).to_contain_text("The photo is not public.")
+    await expect(page.get_by_role("dialog")).to_contain_text("Anyone with this signed link")
     await page.get_by_role("button", name="Cancel").click()
     await section.get_by_role("button", name="Publish").click()
     await expect(page.locator("#toast")).to_have_text("1 photo is public.")
