@@ -13,13 +13,15 @@ An *owner* makes no request. It is the id of a site's user, to whom photos belon
 
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from photo_pipeline.api.access.api_keys.key_limits import UNLIMITED, KeyLimits
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.domain.actor import Actor
-from photo_pipeline.domain.shares import Share
 from photo_pipeline.text.user_input import parse_word, split_list
+
+if TYPE_CHECKING:  # the commands for keys start faster without the status document
+    from photo_pipeline.domain.shares import Share
 
 
 class Scope(StrEnum):
@@ -48,7 +50,7 @@ class Caller:
     end_user: EndUser | None = None
     key_id: str | None = None
     is_banned: bool = False  # a ban of its owner has reduced the token's scopes
-    share: Share | None = None
+    share: "Share | None" = None
 
     @property
     def actor(self) -> Actor:
