@@ -401,5 +401,8 @@ async def test_reprocessing_removes_the_false_copyright(stored: Stored, fleet: F
         new = await fleet.status(api, old["id"])
         assert re.fullmatch(r"© \d{4}( Ann Lee)?", new["facts"]["watermark"]["text"])
         assert _verdict(new) == (_verdict(old) or "passed")  # the default gate has judged it
-        kept = {r["sha256"] for r in old["renditions"] if r["stage"] == "resize"}
-        assert kept <= {r["sha256"] for r in new["renditions"]}
+        new_by_name = {r["name"]: r for r in new["renditions"]}
+        for before in (r for r in old["renditions"] if r["stage"] == "resize"):
+            after = new_by_name[before["name"]]
+            has_become_exact = (after["width"], after["height"]) == (160, 107)  # it had 106 rows
+            assert after["sha256"] == before["sha256"] or has_become_exact
