@@ -30,9 +30,6 @@ from photo_pipeline.detectors.models import FACE_MODEL as MODEL
 from photo_pipeline.detectors.models import FACES_VERSION
 from photo_pipeline.domain.facts.detect import DOUBTFUL_FACES
 from photo_pipeline.imaging.scale import BICUBIC, BILINEAR, fit, shrink
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 STRIDES: Final = (8, 16, 32)
 """The cell size of each grid, in pixels. The sides of the input are multiples of the largest."""

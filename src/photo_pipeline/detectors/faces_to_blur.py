@@ -23,9 +23,6 @@ from photo_pipeline.domain.stage import Box
 from photo_pipeline.errors import BlurUnavailableError
 from photo_pipeline.imaging.blur import ellipse_around
 from photo_pipeline.imaging.scale import larger
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 ENLARGED_TO: Final = 1024
 """Longest side in pixels to which small pictures, and pieces of long ones, are enlarged. In a

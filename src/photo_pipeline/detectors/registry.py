@@ -30,9 +30,6 @@ from photo_pipeline.domain.facts.detect import NOT_WANTED
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 DETECTORS: Final[tuple[Detector[Any], ...]] = (LABELS, FACES, UNSAFE, OBJECTS, TAGS, CODES)
 

@@ -7,9 +7,6 @@ from typing import Final
 from PIL import Image, ImageChops, ImageDraw, ImageFilter
 
 from photo_pipeline.domain.stage import Box
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 BOX: Final = Image.Resampling.BOX
 BILINEAR: Final = Image.Resampling.BILINEAR

@@ -23,9 +23,6 @@ from photo_pipeline.imaging.decode.header import only_our_errors
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.metadata.file_metadata import save_options
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 MIN_QUALITY: Final = 60
 """The minimum JPEG quality: below it, blocks become visible in a photograph that had none."""

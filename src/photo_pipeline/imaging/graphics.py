@@ -16,9 +16,6 @@ from photo_pipeline.domain.stage import Picture
 from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.encode import NO_FIELDS, ExactEncoding, Fields, encode
 from photo_pipeline.imaging.modes import as_mode, is_transparent, without_hidden_colours
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 SAMPLE_ROWS: Final = 32  # Enough to cross some lines of text on any page.
 SAMPLE_COLUMNS: Final = 512  # With 32 rows, measuring takes half a millisecond.

@@ -5,10 +5,6 @@ from typing import Final
 import numpy as np
 from PIL import Image
 
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
-
 GREY_MODES: Final = frozenset({"1", "L", "LA", "La"})
 WIDE_MODES: Final = frozenset({"I", "I;16", "I;16L", "I;16B", "I;16N", "F"})
 

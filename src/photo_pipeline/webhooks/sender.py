@@ -26,12 +26,9 @@ from photo_pipeline import errors
 from photo_pipeline.http.addresses import is_ip_address
 from photo_pipeline.http.request_urls import request_url
 from photo_pipeline.http.retry_after import retry_after_s
-from photo_pipeline.moved_names import forward_moved_names
 from photo_pipeline.webhooks.addresses import Network, may_be_reached
 from photo_pipeline.webhooks.http_call import HttpCall, post_request
 from photo_pipeline.webhooks.response import REDIRECTION, SUCCESS, ReceiverResponse
-
-forward_moved_names(__name__)
 
 TIMEOUT_S: Final = 15.0
 """From the DNS lookup to the response. Standard Webhooks advises 15 to 30 s. It is shorter than the

@@ -169,14 +169,6 @@ async def test_exact_and_near_duplicates_are_distinguished(photos: Photos) -> No
     assert await photos.near_duplicates(late, 10) == []
 
 
-async def test_subscribers_of_release_0_1_0_find_duplicates(database: Database) -> None:
-    """They call methods whose names have changed."""
-    store = MongoPhotos(database)
-    mine, other = [await detected(store, facts(flipped(0))) for _ in range(2)]
-    with pytest.deprecated_call(match="exact_duplicates"):
-        assert [photo.id for photo in await store.same_upload(mine, 10)] == [other.id]
-
-
 async def test_blank_pictures_are_not_duplicates(photos: Photos) -> None:
     blank, _ = [await detected(photos, facts(BLANK), each * 64) for each in "ab"]
     assert await photos.near_duplicates(blank, 10) == []

@@ -28,7 +28,7 @@ IMPURE = {
 }  # fmt: skip
 OURS = tuple(
     f"photo_pipeline.{name}"
-    for name in ("detectors", "domain", "errors", "imaging", "moved_names", "text", "transforms")
+    for name in ("detectors", "domain", "errors", "imaging", "text", "transforms")
 )
 
 

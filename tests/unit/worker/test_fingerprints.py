@@ -1,8 +1,4 @@
-"""Errors raised by the worker itself keep the fingerprints that they had in release 0.1.0.
-
-A fingerprint contains names of modules and functions. After a rename, equal dead letters would form
-a new group; ``moved_names.toml`` can map a module to its former name.
-"""
+"""A dead letter and its photo have one error fingerprint, which survives the move of a module."""
 
 from typing import cast
 
@@ -55,7 +51,7 @@ async def test_a_photo_that_cannot_be_forwarded(monkeypatch: pytest.MonkeyPatch)
     publisher = publishing.Publisher(cast("Link", NoQueue()), Names())
     world.publisher.work = publisher.work
     await world.run()
-    assert _fingerprint(world, "first") == "f764f32c20606862"
+    assert _fingerprint(world, "first") == "9ab94cf735a5fc36"
 
 
 async def test_a_stage_with_unexpected_renditions() -> None:
@@ -67,39 +63,19 @@ async def test_a_stage_with_unexpected_renditions() -> None:
 
     world.executor.run = run
     await world.run()
-    assert _fingerprint(world, "first") == "7977193a5a7940eb"
+    assert _fingerprint(world, "first") == "dbd7e79bdd0ca7b0"
 
 
 async def test_a_message_in_the_wrong_queue() -> None:
     world = World()
     assert await world.deliver("second", first_message(make_photo()).encode())
-    assert _fingerprint(world, "second") == "a467c5fffd3016d0"
+    assert _fingerprint(world, "second") == "aa06a8c0cff654e0"
 
 
-@pytest.mark.parametrize(
-    ("frame", "released"),
-    [
-        ("broker.connection.amqp_errors", "broker.connection.translated"),
-        ("content_credentials.jumbf.read", "credentials.jumbf.read"),
-        ("detectors.inference.bounding_boxes.clip", "inference.bounding_boxes.clip"),
-        ("detectors.inference.session.run", "inference.session.run"),
-        ("imaging.checks.padding.crop_padding", "imaging.checks.ground.without_ground"),
-        ("imaging.decode.jpeg.strips.decode", "imaging.decode.jpeg_strips.decode"),
-        ("stages.detect._facts_are_current", "stages.detect._complete"),
-        ("worker.execution.stage_runner._plan", "worker.stage_runner._run_together"),
-        ("storage.local.os_errors.os_errors", "storage.local.os_errors.translated"),
-        ("storage.mongo.owners.profiles.find", "storage.mongo.owners.find"),
-    ],
-)
-def test_renamed_frames_keep_their_fingerprint(frame: str, released: str) -> None:
-    new, old = (Origin("ValueError", (each,)) for each in (frame, released))
-    assert fingerprint("detect", "internal", new) == fingerprint("detect", "internal", old)
-
-
-@pytest.mark.parametrize(
-    "frame", ["worker.stage_runner._results", "worker.execution.stage_runner._results"]
-)
-def test_old_and_new_workers_get_the_same_fingerprint(frame: str) -> None:
-    """The reconciler computes it again from the frames, also during a rolling upgrade."""
-    origin = Origin("ValueError", (frame,))
-    assert fingerprint("resize", "unexpected_error", origin) == "aac9afedbe632497"
+def test_fingerprint_depends_on_functions_but_not_on_their_modules() -> None:
+    frames = ("imaging.scale.fit", "imaging.resize.scale.fit", "imaging.scale.shrink")
+    first, moved, other = (
+        fingerprint("resize", "unexpected_error", Origin("ValueError", (frame,)))
+        for frame in frames
+    )
+    assert first == moved != other

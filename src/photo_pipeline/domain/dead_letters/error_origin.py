@@ -13,9 +13,7 @@ from photo_pipeline.errors import (
     TooManyPixelsError,
     UnreadableImageError,
 )
-from photo_pipeline.moved_names import RENAMES
 
-_FORMER_NAMES: Final[dict[str, str]] = RENAMES["former_frames"]
 _PACKAGE: Final = __name__.partition(".")[0]
 _MAX_FRAMES: Final = 40  # so that the depth of a runaway recursion does not change the fingerprint
 _MAX_CHARACTERS: Final = 120  # per name
@@ -59,33 +57,15 @@ def bounded(origin: Origin) -> Origin:
     return Origin(str(origin.type)[:_MAX_CHARACTERS], tuple(frames))
 
 
-def _former(frame: str) -> str:
-    """Return the name of *frame* before modules were moved, so that fingerprints stay the same.
-
-    For example, ``imaging.decode.opening.f`` was ``imaging.opening.f``.
-    """
-    for prefix, former_prefix in RENAMES["former_packages"].items():
-        if frame.startswith(prefix):
-            frame = former_prefix + frame.removeprefix(prefix)
-    if frame in _FORMER_NAMES:
-        return _FORMER_NAMES[frame]
-    module, _, function = frame.rpartition(".")
-    if not module:
-        return frame
-    package, *inner_names = module.split(".")
-    without_folders = ".".join([package, *inner_names[-1:]])  # "a.b.c.d" gives "a.d"
-    former_module = _FORMER_NAMES.get(module, without_folders)
-    return f"{former_module}.{function}"
-
-
 def fingerprint(stage: str, code: str, origin: Origin) -> str:
     """Return 16 hex digits that are equal for all failures with the same cause.
 
     The fingerprint depends on the stage and the code. Unless the code identifies the cause, it also
-    depends on the error's type and origin, but never on the photo, worker, time or message.
+    depends on the error's type and on the functions of its origin. It never depends on the photo,
+    worker, time or message, nor on modules, which may move.
     """
     if code in _BAD_PHOTO_CODES:
         origin = Origin("", ())
-    frames = [_former(frame) for frame in origin.frames]
-    kind = json.dumps([stage, code, origin.type, frames], separators=(",", ":"))
+    functions = [frame.rpartition(".")[2] for frame in origin.frames]
+    kind = json.dumps([stage, code, origin.type, functions], separators=(",", ":"))
     return hashlib.sha256(kind.encode()).hexdigest()[:_FINGERPRINT_CHARACTERS]

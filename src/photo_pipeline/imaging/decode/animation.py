@@ -19,9 +19,6 @@ from photo_pipeline.imaging.decode.readers.gif import MAX_FRAMES
 from photo_pipeline.imaging.decode.samples import eight_bit_samples
 from photo_pipeline.imaging.modes import as_mode, plain
 from photo_pipeline.imaging.scale import Region, shrink
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 MAX_DECODED_PIXELS: Final = 400_000_000
 """Limit on all frames together, at their stored size: about ten seconds of decoding."""

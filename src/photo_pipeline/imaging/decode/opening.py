@@ -47,9 +47,6 @@ from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.decode.still_frame import still_frame
 from photo_pipeline.imaging.modes import as_mode, plain
 from photo_pipeline.imaging.scale import BILINEAR, Region, fit, shrink
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 _TRUNCATED: Final = "The image cannot be read: the file is truncated"
 

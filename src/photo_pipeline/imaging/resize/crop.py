@@ -14,9 +14,6 @@ from photo_pipeline.domain.pictures.framing import SaliencyProfile
 from photo_pipeline.domain.stage import Box
 from photo_pipeline.imaging.resize.saliency import Map, profile_of, shares_along
 from photo_pipeline.imaging.scale import Region
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 WHOLE: Final[Region] = (0.0, 0.0, 1.0, 1.0)
 

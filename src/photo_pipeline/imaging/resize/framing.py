@@ -17,9 +17,6 @@ from photo_pipeline.imaging.resize.crop import WHOLE, crop_region, surrounding_r
 from photo_pipeline.imaging.resize.ground import ground, on_ground
 from photo_pipeline.imaging.resize.saliency import saliency_profile
 from photo_pipeline.imaging.scale import Region, fit, shrink
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 START: Final = (0.0, 0.0)  # the focal point at the top left corner
 

@@ -8,9 +8,6 @@ from PIL import Image, ImageChops, ImageStat
 
 from photo_pipeline.imaging.modes import is_transparent, on_background, without_hidden_colours
 from photo_pipeline.imaging.scale import fit
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 SIDE: Final = 256  # Pictures are measured at this longest side, at which thin lines still show.
 MIN_DIFFERENCE: Final = 16.0

@@ -10,9 +10,6 @@ from photo_pipeline.imaging.watermark.logo import read_logo
 from photo_pipeline.imaging.watermark.mark import Mark, Shape, Tone, lay, logo_shape, text_shape
 from photo_pipeline.imaging.watermark.placement import FREE_SPACE_BEFORE, Point, placed, tiled
 from photo_pipeline.imaging.watermark.style import WatermarkStyle
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 LEGIBLE_PX: Final = 10
 """Height of the smallest legible line of text, with its halo. Smaller watermarks are enlarged."""

@@ -15,9 +15,6 @@ from photo_pipeline.imaging.watermark import coloured_logo, legibility
 from photo_pipeline.imaging.watermark.coloured_logo import OUTLINE_TONES, OutlineTone
 from photo_pipeline.imaging.watermark.lettering import fitting_size, letters
 from photo_pipeline.imaging.watermark.placement import Point
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 Tone = Literal["light", "dark", "own"]  # "own": a coloured logo keeps its colours
 

@@ -19,9 +19,6 @@ from photo_pipeline.imaging.watermark.jpeg_splice import McuRows, open_rows, wit
 from photo_pipeline.imaging.watermark.mark import Mark, Shape, stamp
 from photo_pipeline.imaging.watermark.placement import Point
 from photo_pipeline.imaging.watermark.style import WatermarkStyle
-from photo_pipeline.moved_names import forward_moved_names
-
-forward_moved_names(__name__)
 
 MIN_SPLICED_SIDE_PX: Final = 640
 """Minimum longest side for watermarking only some rows. Smaller JPEGs are quick to re-encode."""

@@ -22,10 +22,7 @@ from photo_pipeline.domain.stage import Parameters
 from photo_pipeline.imaging.watermark import lettering
 from photo_pipeline.imaging.watermark.font_files import read_font
 from photo_pipeline.imaging.watermark.placement import Position
-from photo_pipeline.moved_names import forward_moved_names
 from photo_pipeline.text.user_input import find_similar
-
-forward_moved_names(__name__)
 
 MAX_TEXT: Final = 200
 """Wrapped, a text of this length fills half of a picture of 320 px."""
