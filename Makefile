@@ -109,7 +109,7 @@ long-rabbitmq := tests/chaos/test_outages.py::test_the_broker_is_killed_under_50
 # RabbitMQ. For thousands of short tests, that takes much less CPU time than pytest-xdist.
 IN_PARTS := --no-print-directory --jobs=$(TEST_PROCESSES) --keep-going --output-sync=target
 SHOW_PROGRESS := $(BIN)/python .ci/show-progress 20
-API_AND_CLIENTS := tests/unit/api tests/unit/client tests/unit/tools
+API_AND_CLIENTS := tests/unit/api tests/unit/client tests/unit/cli tests/unit/site tests/unit/backup
 part-unit := tests/unit $(addprefix --ignore=,$(API_AND_CLIENTS))
 part-servers := tests/smoke tests/integration/stores tests/released
 part-photos := tests/unit/api/photos tests/unit/api/moderation

@@ -13,8 +13,8 @@ import pytest
 import structlog
 
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
-from photo_pipeline.running.garbage import collect_seldom, keep_freed_memory
-from photo_pipeline.settings import WorkSettings
+from photo_pipeline.runtime.garbage import collect_seldom, keep_freed_memory
+from photo_pipeline.runtime.settings import WorkSettings
 from support.fakes import missing_queries
 from support.models import OPEN_NSFW, USUAL_NSFW_MODEL, change_model_settings, download_models
 from support.servers.forked_python import end_forked_python

@@ -108,7 +108,7 @@ jobs:
           key: >-
             downloads-${{ runner.arch }}-${{ (inputs.long || startsWith(matrix.target, 'test-system'))
             && 'large' || 'small' }}-${{ hashFiles('src/photo_pipeline/detectors/models.py',
-            'src/photo_pipeline/tools/embedded/mongod.py',
-            'src/photo_pipeline/tools/embedded/rabbitmq.py', 'tests/support/programs.py',
+            'src/photo_pipeline/embedded/mongod.py',
+            'src/photo_pipeline/embedded/rabbitmq.py', 'tests/support/programs.py',
             'src/photo_pipeline/detectors/inference/plate_files.py', 'tests/support/ocr_model.py') }}
       - run: make ${{ matrix.target }}

@@ -7,8 +7,8 @@ import sys
 from photo_pipeline.detectors.inference import classifier_files
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.detectors.models import verification_problem
-from photo_pipeline.model_download import download
-from photo_pipeline.settings import read_settings
+from photo_pipeline.pipeline.model_download import download
+from photo_pipeline.runtime.settings import read_settings
 
 MIN_REQUIRED_BYTES = 100_000_000
 """A failure to fetch so large a model must stop the build, or the builder would cache a layer

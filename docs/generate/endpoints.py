@@ -9,7 +9,7 @@ from docs.generate.markdown import anchor, code, prose, table
 from docs.generate.schemas import field_table, objects_in, openapi, resolved, type_of
 
 from photo_pipeline.api.contract.schemas import Json
-from photo_pipeline.http.middleware import REQUEST_ID
+from photo_pipeline.runtime.http.middleware import REQUEST_ID
 
 _SEARCH = "GET /photos"
 _MIN_SHARED_TERMS = 10  # an endpoint with so many of its parameters refers to _SEARCH for them

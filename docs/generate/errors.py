@@ -10,9 +10,9 @@ from photo_pipeline import errors
 from photo_pipeline.api.contract.openapi.operation import METHOD_NOT_ALLOWED, NOT_FOUND
 from photo_pipeline.api.contract.parts import PHOTO_ID
 from photo_pipeline.api.contract.schemas import Json
-from photo_pipeline.http.problems import PROBLEM_JSON, Problem
-from photo_pipeline.worker.result import AttemptResult
-from photo_pipeline.worker.retry import MAX_WAITING_ATTEMPTS, GiveUp, decide
+from photo_pipeline.pipeline.worker.result import AttemptResult
+from photo_pipeline.pipeline.worker.retry import MAX_WAITING_ATTEMPTS, GiveUp, decide
+from photo_pipeline.runtime.http.problems import PROBLEM_JSON, Problem
 
 Error = type[errors.PhotoPipelineError]
 

@@ -8,9 +8,9 @@ from docs.generate.source import attribute_docs
 from docs.generate.status_document import links
 
 from photo_pipeline.api.contract.parts import EXAMPLES
-from photo_pipeline.domain.messages import OutcomeEvent
-from photo_pipeline.domain.status import EventType
-from photo_pipeline.subscribers import ALL_EVENTS
+from photo_pipeline.domain.messages.bodies import OutcomeEvent
+from photo_pipeline.domain.values.status import EventType
+from photo_pipeline.pipeline.subscribers import ALL_EVENTS
 
 
 def blocks() -> Iterator[str]:

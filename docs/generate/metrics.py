@@ -1,4 +1,4 @@
-"""The Prometheus metrics, from ``metrics.py``."""
+"""The Prometheus metrics, from ``runtime/metrics.py``."""
 
 from collections.abc import Iterator
 
@@ -6,8 +6,8 @@ from docs.generate.markdown import code, prose, table
 from docs.generate.source import attribute_docs
 from prometheus_client.metrics import MetricWrapperBase
 
-from photo_pipeline.metrics import Metrics
-from photo_pipeline.worker.result import AttemptResult
+from photo_pipeline.pipeline.worker.result import AttemptResult
+from photo_pipeline.runtime.metrics import Metrics
 
 
 def blocks() -> Iterator[str]:

@@ -17,7 +17,7 @@ from photo_pipeline.domain.presets.preset import OWN_KEYS, Preset
 from photo_pipeline.domain.presets.rendition import RenditionParameters
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.imaging.watermark.style import Tile
-from photo_pipeline.stages.watermark import OwnLook, WatermarkParameters
+from photo_pipeline.pipeline.stages.watermark import OwnLook, WatermarkParameters
 
 _SECTIONS: dict[type[BaseModel], str] = {
     ResizeParameters: "resize",

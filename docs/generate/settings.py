@@ -1,4 +1,4 @@
-"""The settings, from the sections in ``settings/sections.py``."""
+"""The settings, from the sections in ``runtime/settings/sections.py``."""
 
 from collections.abc import Iterator
 from typing import Any, NamedTuple
@@ -6,8 +6,8 @@ from typing import Any, NamedTuple
 from docs.generate.markdown import code, prose, table
 from docs.generate.source import field_doc, title_and_text
 
-from photo_pipeline.settings import MIB, PREFIX, SECTIONS
-from photo_pipeline.settings.sections import Section
+from photo_pipeline.runtime.settings import MIB, PREFIX, SECTIONS
+from photo_pipeline.runtime.settings.sections import Section
 
 _HEADER = ("Variable", "Default", "Description")
 _INTRODUCTION = """\

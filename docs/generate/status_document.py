@@ -8,8 +8,8 @@ from docs.generate.schemas import field_table, object_sections, objects_in, sche
 from docs.generate.source import attribute_docs
 
 from photo_pipeline.api.contract.parts import EXAMPLES
-from photo_pipeline.domain.moderation import Verdict
-from photo_pipeline.domain.status import PhotoStatus, StageStatus
+from photo_pipeline.domain.values.moderation import Verdict
+from photo_pipeline.domain.values.status import PhotoStatus, StageStatus
 
 FOR_VISITORS = ("VisitorPhoto", "VisitorRendition")
 

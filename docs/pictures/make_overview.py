@@ -11,10 +11,10 @@ from typing import Any, Final
 
 from PIL import Image, ImageDraw, ImageFont
 
-from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.stages import load
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.pipeline.stages import load
 
 HERE: Final = Path(__file__).resolve().parent
 SAMPLES: Final = HERE.parents[1] / "samples"

@@ -16,10 +16,10 @@ from PIL import Image, ImageDraw
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests"))
 
-from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.stage import ORIGINAL, Subject
-from photo_pipeline.stages import load_all
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.stage import ORIGINAL, Subject
+from photo_pipeline.pipeline.stages import load_all
 from support.cars import car
 
 HERE: Final = Path(__file__).resolve().parent

@@ -14,10 +14,10 @@ from typing import Final
 from PIL import Image, ImageDraw
 
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.stage import ORIGINAL, Attribution, Subject
+from photo_pipeline.domain.values.stage import ORIGINAL, Attribution, Subject
+from photo_pipeline.pipeline.stages import load
 from photo_pipeline.roles.presets_file import read_plans
-from photo_pipeline.settings import read_settings
-from photo_pipeline.stages import load
+from photo_pipeline.runtime.settings import read_settings
 
 HERE: Final = Path(__file__).resolve().parent
 GUIDE: Final = HERE.parent / "guides" / "watermarks.md"

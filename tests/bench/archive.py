@@ -22,8 +22,8 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from bench import ours
 from bench.command import run_command
 from bench.processes import SOURCE, cpu_ms, running
-from photo_pipeline.settings import MIB
-from photo_pipeline.tools.embedded.servers import embedded_servers
+from photo_pipeline.embedded.servers import embedded_servers
+from photo_pipeline.runtime.settings import MIB
 from support.models import USUAL_NSFW_MODEL
 from support.paths import SAMPLES
 from support.servers.delay import delaying

@@ -10,10 +10,10 @@ import aio_pika
 from aio_pika.abc import AbstractChannel
 from pymongo import WriteConcern
 
-from photo_pipeline.broker.publisher import as_message
-from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.messages import first_message
+from photo_pipeline.domain.messages.bodies import first_message
 from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
+from photo_pipeline.pipeline.broker.publisher import as_message
+from photo_pipeline.pipeline.broker.topology import Names
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 

@@ -29,12 +29,12 @@ from bench.photos import make_photos
 from bench.processes import family_cpu_ms, running, started
 from photo_pipeline.client import Client
 from photo_pipeline.domain.photo import new_photo_id
+from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import shard_of
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.upload_records import write_upload_record
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 
 SAMPLE_S: Final = 0.1
 JOBS: Final = 10

@@ -13,11 +13,11 @@ from statistics import median
 from tempfile import TemporaryDirectory
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.removal.blocklist import Likeness, listed_picture
-from photo_pipeline.domain.search.terms import HASH_BITS
+from photo_pipeline.domain.rules.removal.blocklist import Likeness, listed_picture
+from photo_pipeline.domain.values.search.terms import HASH_BITS
+from photo_pipeline.embedded.mongod import find_mongod, start_mongod
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.client import open_database
-from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
 
 PHOTOS = 300
 

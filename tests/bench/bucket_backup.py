@@ -27,10 +27,10 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from bench.backup import SAMPLE_S, SMALL_PHOTO, process, settings, with_id
 from bench.processes import started
 from photo_pipeline.domain.photo import new_photo_id
+from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import photo_prefixes
 from photo_pipeline.storage.mongo.client import open_database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 from support.servers.s3 import S3Server, s3_server
 
 REQUEST: Final = re.compile(rb"(?P<method>GET|HEAD|PUT|DELETE) (?P<target>\S+) HTTP/1")

@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from unittest.mock import patch
 
-from photo_pipeline.domain.stage import ORIGINAL, Picture
+from photo_pipeline.domain.values.stage import ORIGINAL, Picture
 from photo_pipeline.imaging.checks.receipts import Expected, certified
-from photo_pipeline.stages import load
+from photo_pipeline.pipeline.stages import load
 
 
 @dataclass
@@ -31,7 +31,7 @@ class Meter:
 @contextmanager
 def _metered(stage: str) -> Iterator[Meter]:
     meter = Meter()
-    with patch(f"photo_pipeline.transforms.{stage}.certified", meter.certified):
+    with patch(f"photo_pipeline.pipeline.transforms.{stage}.certified", meter.certified):
         yield meter
 
 

@@ -15,8 +15,8 @@ from PIL import Image
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.stages import run_stage
-from photo_pipeline.domain.pictures.edit import MAX_COVERED_REGIONS, PhotoEdit
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.pictures.edit import MAX_COVERED_REGIONS, PhotoEdit
+from photo_pipeline.domain.values.stage import ORIGINAL
 from support.paths import SAMPLES
 
 ROUNDS: Final = 15

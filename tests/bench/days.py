@@ -19,10 +19,10 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from bench.command import run_command
 from bench.list_meter import Meter, serving
 from photo_pipeline.domain.photo import first_id
-from photo_pipeline.domain.search.taken_order import TakenKey
+from photo_pipeline.domain.values.search.taken_order import TakenKey
+from photo_pipeline.embedded.mongod import find_mongod, start_mongod
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
 from support.many_photos import fill
 
 TERMS: Final = {"none": "", "word": "&q=wedding", "visitor": "&view=visitor"}

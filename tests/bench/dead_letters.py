@@ -24,10 +24,10 @@ from bench import ours
 from bench.command import run_command
 from bench.cpu_meter import CpuMeter
 from bench.servers import bench_servers
-from photo_pipeline.broker.publisher import Publisher, open_publisher
-from photo_pipeline.broker.topology import Names, build_topology
+from photo_pipeline.cli.remote.dead_letters.commands import discard_dead
 from photo_pipeline.client import Client
-from photo_pipeline.tools.client.dead_letters.commands import discard_dead
+from photo_pipeline.pipeline.broker.publisher import Publisher, open_publisher
+from photo_pipeline.pipeline.broker.topology import Names, build_topology
 from support.fakes.dead_letters import died
 from support.paths import SAMPLES
 from support.waiting import until

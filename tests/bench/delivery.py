@@ -38,8 +38,8 @@ from bench.photos import photo_files
 from bench.processes import SOURCE, Role, running
 from bench.turns import Database, open_database
 from photo_pipeline.domain.photo import new_photo_id
+from photo_pipeline.embedded.servers import embedded_servers
 from photo_pipeline.storage.mongo.queries.summaries import MAX_KEPT
-from photo_pipeline.tools.embedded.servers import embedded_servers
 
 CASES: Final = ("rendition", "304", "size", "signed", "gated", "guest", "list", "pages", "library")
 """``list`` repeats one page, and ``pages`` lists more photos than the API keeps summaries of.

@@ -82,8 +82,8 @@ def detectors_of(source: Path) -> Iterator[Callable[[Path], Result]]:
 
 def samples(folder: Path) -> list[Path]:
     """Write the rendition that ``detect`` reads of each sample to *folder*."""
-    from photo_pipeline.domain.stage import ORIGINAL  # noqa: PLC0415
-    from photo_pipeline.stages.resize import ResizeParameters, resize  # noqa: PLC0415
+    from photo_pipeline.domain.values.stage import ORIGINAL  # noqa: PLC0415
+    from photo_pipeline.pipeline.stages.resize import ResizeParameters, resize  # noqa: PLC0415
 
     paths = []
     for photo in sorted((ROOT / "samples").glob("*.[jpw]*g*")):

@@ -33,7 +33,7 @@ from bench.peers.picture_servers import download
 from bench.photos import make_chart, make_mosaic
 from bench.processes import SOURCE, Role, running
 from bench.servers import bench_servers
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 
 CASES: Final = ("sizes", "chart", "gallery", "flood")
 """The flood is last, because it leaves a backlog."""

@@ -13,8 +13,8 @@ from pathlib import Path
 from typing import Final
 
 from bench.stages import run_stage
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 
 WATERMARKED: Final = ("2048", "1280")
 LOOKED_AT: Final = "1280"

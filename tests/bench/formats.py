@@ -30,8 +30,8 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from bench.ours import BROWSER, fetch, in_space, outcome, upload
 from bench.processes import Role, running
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.embedded.servers import embedded_servers
 from photo_pipeline.imaging.encode import encode
-from photo_pipeline.tools.embedded.servers import embedded_servers
 from support.paths import SAMPLES
 
 PHOTOS: Final = (

@@ -26,7 +26,7 @@ from bench.lag import p99_ms, read_lag
 from bench.ours import in_space, outcome, upload
 from bench.photos import SAMPLES, make_photos
 from bench.processes import Role, cpu_ms, family, pss_mb, running
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
+from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers
 
 DEPTHS: Final = {"short": 100, "long": 100_000}
 ROUNDS: Final = 3

@@ -23,10 +23,10 @@ from pymongo import UpdateOne
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from photo_pipeline.domain.moderation import BY_A_PERSON, Flag, Gate, Moderation
+from photo_pipeline.domain.values.moderation import BY_A_PERSON, Flag, Gate, Moderation
+from photo_pipeline.embedded.mongod import find_mongod, start_mongod
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
 from support.many_photos import api_of, fill
 
 ROUNDS: Final = 3

@@ -29,12 +29,12 @@ from bench.ours import in_space, outcome, upload
 from bench.photos import make_photos
 from bench.processes import Role, running
 from photo_pipeline.domain.photo import new_photo_id
-from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.embedded import rabbitmq, servers
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import original_key
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.embedded import rabbitmq, servers
 
 WAYS: Final = {"fused": ("workers",) * 2, "separate": PIPELINE}
 OWN_FILES: Final = 3000

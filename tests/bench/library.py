@@ -25,14 +25,14 @@ from aiohttp.test_utils import TestClient, TestServer
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.processes import cpu_ms
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.embedded.mongod import DATABASE, find_mongod, start_mongod
 from photo_pipeline.reconcile.orphaned_files import AGE, sweep_task
+from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.blobs import SHARDS, original_key, rendition_key
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
-from photo_pipeline.tools.embedded.mongod import DATABASE, find_mongod, start_mongod
 from support.fakes.bookmarks import FakeBookmark
 from support.many_photos import FILLED_WITHIN_S, api_of, fill
 

@@ -19,9 +19,9 @@ from pymongo import ReturnDocument
 
 from bench.listener_site import FILL_WITHIN_S, PATHS, PHOTO, SETTLE_S, STREAMS, Site
 from bench.processes import cpu_ms, started
-from photo_pipeline.domain.messages import StatusEvent
+from photo_pipeline.domain.messages.bodies import StatusEvent
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import EventType
+from photo_pipeline.domain.values.status import EventType
 from support.owners import OPERATOR
 from support.waiting import until
 

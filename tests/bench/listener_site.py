@@ -18,11 +18,11 @@ from bench import ours
 from bench.processes import SOURCE, Role, cpu_ms, running
 from photo_pipeline.api.access.api_keys.keys import digest_of
 from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX
-from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.messages import StatusEvent, status_hint
+from photo_pipeline.domain.messages.bodies import StatusEvent, status_hint
 from photo_pipeline.domain.photo import new_photo_id
+from photo_pipeline.embedded.servers import EmbeddedServers
+from photo_pipeline.pipeline.broker.topology import Names
 from photo_pipeline.storage.mongo.client import Database, open_database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.owners import KEYS, OPERATOR, Caller
 from support.paths import SAMPLES
 from support.waiting import until

@@ -36,11 +36,11 @@ from bench.listener_rush import restart, rush
 from bench.listener_site import PATHS, PHOTO, SETTLE_S, STREAMS, Site, open_site
 from bench.processes import SOURCE, cpu_ms, load_of_others, running, started
 from photo_pipeline.api.streaming.change_feed import SWEEP_INTERVAL_S
-from photo_pipeline.domain.messages import StatusEvent
+from photo_pipeline.domain.messages.bodies import StatusEvent
 from photo_pipeline.domain.photo import new_photo_id, utc_now
-from photo_pipeline.domain.status import EventType
+from photo_pipeline.domain.values.status import EventType
+from photo_pipeline.embedded.servers import embedded_servers
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.embedded.servers import embedded_servers
 from support.owners import Caller
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
 from support.waiting import until

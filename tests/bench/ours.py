@@ -14,11 +14,11 @@ import aiohttp
 
 from bench.processes import Role, running
 from bench.turns import WORKERS, Workers, database_url, open_database
-from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 
 WAYS: Final[Mapping[str, Sequence[str]]] = {
     "separate": PIPELINE * WORKERS,

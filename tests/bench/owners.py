@@ -35,9 +35,9 @@ from bench.command import run_command
 from bench.processes import Role, cpu_ms, family, load_of_others, running
 from bench.turns import Database, open_database
 from photo_pipeline.domain.photo import new_photo_id
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.status import UNFINISHED
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.status import UNFINISHED
+from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers
 from support.models import USUAL_NSFW_MODEL
 from support.paths import SAMPLES
 

@@ -22,11 +22,11 @@ from bench.ours import in_space, outcome, upload
 from bench.photos import photo_files
 from bench.processes import running
 from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
-from photo_pipeline.domain.search.terms import bands
+from photo_pipeline.domain.values.search.terms import bands
+from photo_pipeline.embedded.servers import embedded_servers
 from photo_pipeline.storage.mongo.client import Database, Document, open_database
 from photo_pipeline.storage.mongo.photo_changes import search_fields
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.embedded.servers import embedded_servers
 from support.many_photos import FILLED_WITHIN_S
 
 PHOTOS: Final = 6

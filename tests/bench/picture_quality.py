@@ -32,8 +32,8 @@ from bench.formats import score
 from bench.ours import fetch, in_space, outcome, upload
 from bench.preset_costs import GUIDE_PRESET, PHOTOS, add_photo_arguments
 from bench.processes import running
-from photo_pipeline.domain.pictures.on_demand import WIDTHS
-from photo_pipeline.tools.embedded.servers import embedded_servers
+from photo_pipeline.domain.rules.sizes.on_demand import WIDTHS
+from photo_pipeline.embedded.servers import embedded_servers
 from support.pictures import save
 
 MAX_SCALE: Final = 0.8

@@ -25,7 +25,7 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.command import run_command
 from photo_pipeline.domain.presets.resize import ResizeParameters
-from photo_pipeline.transforms.resize import resize
+from photo_pipeline.pipeline.transforms.resize import resize
 from support.manual import blocks, page
 
 WALLPAPERS: Final = Path("/usr/share/backgrounds")

@@ -14,7 +14,7 @@ from typing import Final
 import aiohttp
 import psutil
 
-from photo_pipeline.tools.embedded.ports import free_ports
+from photo_pipeline.embedded.ports import free_ports
 
 SOURCE: Final = Path(__file__).parents[2] / "src"
 START_WITHIN_S: Final = 60.0  # many times the start of a role

@@ -22,8 +22,8 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.kinds import ROUNDS, peak_mb, run_stage, timed
 from bench.photos import SAMPLES
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.dng import LONG, RATIONAL, dng
 
 SIZES: Final = {24: (6000, 4000), 45: (8192, 5464)}  # by megapixels

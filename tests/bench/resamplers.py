@@ -14,7 +14,7 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.photos import SETS, make_photos
 from bench.stages import ROUNDS, run_stage
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.imaging import scale
 
 PHOTOS: Final = 6

@@ -21,9 +21,9 @@ from aiohttp.test_utils import TestClient, TestServer
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
+from photo_pipeline.embedded.mongod import find_mongod, start_mongod
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
 from support.many_photos import api_of, fill
 
 PATHS: Final = ("/review", "/review?cause=report", "/photos/{id}/duplicates")

@@ -28,8 +28,8 @@ from bench.owners import LIMIT, small_picture
 from bench.processes import SOURCE, Role, load_of_others, running
 from bench.servers import bench_servers
 from bench.turns import Database, open_database, suspended
-from photo_pipeline.domain.status import UNFINISHED
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.domain.values.status import UNFINISHED
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.flagging_stage import install
 from support.models import USUAL_NSFW_MODEL
 from support.servers.delay import delaying

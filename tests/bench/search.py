@@ -25,15 +25,15 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.vector_library import TEXTS, embed_photos, synthetic_batches
 from photo_pipeline.api.services.search.best_matches import SPARE_HITS
-from photo_pipeline.broker.search_client import SearchClient, open_search_client
-from photo_pipeline.broker.topology import Names, build_topology
 from photo_pipeline.detectors.inference.siglip import text_vector
+from photo_pipeline.domain.messages.search import SearchRequest
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.search.messages import SearchRequest
-from photo_pipeline.domain.search.vectors import MODEL
+from photo_pipeline.domain.rules.vectors import MODEL
+from photo_pipeline.embedded.servers import embedded_servers
+from photo_pipeline.pipeline.broker.search_client import SearchClient, open_search_client
+from photo_pipeline.pipeline.broker.topology import Names, build_topology
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.vectors import MongoVectors
-from photo_pipeline.tools.embedded.servers import embedded_servers
 from support.servers.postgres import Postgres, postgres_servers
 from support.servers.processes import Fleet, RoleProcess, Space, new_space
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
+from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers
 
 ERLANG_ARGUMENTS: Final = "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS"
 

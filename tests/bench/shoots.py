@@ -20,9 +20,9 @@ import structlog
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.list_meter import Meter, serving
+from photo_pipeline.embedded.mongod import find_mongod, start_mongod
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
 from support.many_photos import fill
 from support.owners import Caller
 

@@ -14,13 +14,13 @@ from typing import Final
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.photos import make_photos
-from photo_pipeline.content_credentials.certificate import read_certificate
-from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import DEFAULT_PRESET, make_presets
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.imaging.content_credentials.certificate import read_certificate
 from photo_pipeline.imaging.metadata.manifests import find_manifests
-from photo_pipeline.stages import load
-from photo_pipeline.worker.execution.signing import sign_picture
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.pipeline.worker.execution.signing import sign_picture
 from support.certificates import make_certificate
 from support.pipeline import make_photo
 from support.validators import PRIVATE, created, sign_upload

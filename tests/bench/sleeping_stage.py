@@ -4,7 +4,7 @@ import random
 import time
 from collections.abc import Mapping
 
-from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage
+from photo_pipeline.domain.values.stage import ORIGINAL, Output, Parameters, Stage
 
 
 class SleepParameters(Parameters):

@@ -25,9 +25,9 @@ from bench import certifying, rivals
 from bench.likeness import psnr, ssim
 from bench.nsfw_model import write_nsfw_model
 from bench.photos import SETS, make_photos
-from photo_pipeline.domain.stage import ORIGINAL, Attribution, Subject
-from photo_pipeline.stages import load
-from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
+from photo_pipeline.domain.values.stage import ORIGINAL, Attribution, Subject
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.models import change_model_settings
 
 PHOTOS: Final = {"S": 12, "M": 6, "L": 4}

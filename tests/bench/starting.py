@@ -20,7 +20,7 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from bench.nsfw_model import write_nsfw_model
 from bench.ours import in_space
 from bench.processes import SOURCE, cpu_ms, pss_mb, running
-from photo_pipeline.tools.embedded.servers import embedded_servers
+from photo_pipeline.embedded.servers import embedded_servers
 
 ROUNDS: Final = 5
 ROLES: Final = ("api", "resize", "workers", "notify")

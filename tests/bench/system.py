@@ -37,8 +37,8 @@ from bench.photos import SETS, photo_files
 from bench.processes import SOURCE, load_of_others
 from bench.servers import bench_servers
 from bench.turns import WORKERS, Contender, Turn
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.blobs import IDENTITIES
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.servers.s3 import s3_server
 
 PHOTOS: Final = {"S": 100, "M": 40, "L": 20}  # per turn

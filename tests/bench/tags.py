@@ -24,10 +24,10 @@ from photo_pipeline.detectors.registry import run_detectors
 from photo_pipeline.detectors.tags import BONUS, TAGS
 from photo_pipeline.detectors.vocabulary import vocabulary
 from photo_pipeline.domain.presets.detect import DetectParameters
-from photo_pipeline.domain.search.label_rules import shown_facts
+from photo_pipeline.domain.values.search.label_rules import shown_facts
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.modes import on_grey
-from photo_pipeline.transforms.detect import DETECTOR_SIDE
+from photo_pipeline.pipeline.transforms.detect import DETECTOR_SIDE
 
 EXTENSIONS: Final = {".jpg", ".jpeg", ".png", ".webp"}
 COLUMNS, ROWS = 5, 4  # of a contact sheet

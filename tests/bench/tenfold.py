@@ -27,7 +27,7 @@ from bench.processes import running
 from bench.servers import bench_servers
 from photo_pipeline.client import Client, SyncClient
 from photo_pipeline.domain.photo import new_photo_id, utc_now
-from photo_pipeline.domain.search.vectors import DIMENSIONS, MODEL
+from photo_pipeline.domain.rules.vectors import DIMENSIONS, MODEL
 from photo_pipeline.search.vector_math import mean_vector
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photo_changes import search_fields

@@ -22,7 +22,7 @@ from pymongo import AsyncMongoClient
 from pymongo.asynchronous.database import AsyncDatabase
 
 from bench.processes import cpu_ms, family
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 
 WORKERS: Final = 2  # processes for each queue, and of the floor
 END_WITHIN_S: Final = 180.0  # ten times the longest turn

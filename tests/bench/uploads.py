@@ -23,8 +23,8 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from bench.lag import p99_ms, read_lag
 from bench.photos import make_photos
 from bench.processes import cpu_ms, family, running
-from photo_pipeline.tools.embedded.ports import free_ports
-from photo_pipeline.tools.embedded.servers import embedded_servers
+from photo_pipeline.embedded.ports import free_ports
+from photo_pipeline.embedded.servers import embedded_servers
 
 ROUNDS: Final = 7
 UPLOADS: Final = 60  # per round

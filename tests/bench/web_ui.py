@@ -27,7 +27,7 @@ from bench.ours import in_space, outcome, upload
 from bench.photos import SAMPLES
 from bench.processes import running
 from bench.turns import open_database
-from photo_pipeline.tools.embedded.servers import embedded_servers
+from photo_pipeline.embedded.servers import embedded_servers
 from support.browser import chromium, drop
 
 GALLERY: Final = 10_000

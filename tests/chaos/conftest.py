@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers
 from photo_pipeline.errors import EmbeddedServerError
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 from support.servers.memory_folder import memory_folder
 
 

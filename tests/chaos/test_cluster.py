@@ -11,10 +11,10 @@ from typing import Final
 import aio_pika
 import pytest
 
-from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.settings.field_types import each_host
-from photo_pipeline.tools.embedded.rabbitmq import RabbitMQ
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.embedded.rabbitmq import RabbitMQ
+from photo_pipeline.pipeline.broker.topology import Names
+from photo_pipeline.runtime.settings.field_types import each_host
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.cluster import HOSTS, EmbeddedCluster, embedded_cluster, find_rabbitmq_4

@@ -14,10 +14,10 @@ from motor.motor_asyncio import AsyncIOMotorClient
 from pymongo import WriteConcern
 from pymongo.errors import OperationFailure
 
+from photo_pipeline.embedded.process import Server
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.embedded.process import Server
 from support.paths import ROOT, SAMPLES
 from support.pipeline import make_photo
 from support.readiness import ReadinessReport, until_readiness

@@ -6,7 +6,7 @@ from uuid import uuid4
 
 import pytest
 
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.backups import ROLES, Library
 from support.owners import OPERATOR, Caller, http_session
 from support.servers.processes import Fleet

@@ -9,7 +9,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.outcome_watcher import watching_outcomes
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import ROOT, SAMPLES

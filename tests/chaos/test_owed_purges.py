@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
+from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers
 from support.owners import Caller
 from support.paths import SAMPLES
 from support.purge_api import purge_api

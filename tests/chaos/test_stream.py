@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.running.lifecycle import raise_open_files_limit
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
+from photo_pipeline.runtime.lifecycle import raise_open_files_limit
 from support.listener_crowd import assert_complete, crowd
 from support.paths import SAMPLES
 from support.servers.processes import Fleet

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.mongo.client import Database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.outcome_watcher import watching_outcomes
 from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet, Space

@@ -18,7 +18,7 @@ import pytest
 import yaml
 
 from photo_pipeline.roles import ROLES
-from photo_pipeline.tools.site.env_file import EnvFile
+from photo_pipeline.site.env_file import EnvFile
 from support.deployment.cluster_site import ClusterSite, Provider
 from support.deployment.installation import MANUAL, SLOW_S, Installation, new_installation
 from support.deployment.photos import (

@@ -12,7 +12,7 @@ from uuid import uuid4
 
 import pytest
 
-from photo_pipeline.tools.embedded.ports import free_ports
+from photo_pipeline.embedded.ports import free_ports
 from support.deployment.containers import PER_ROLE, SMALL, read_compose
 from support.models import DEFAULT_NSFW_MODEL
 from support.paths import ROOT

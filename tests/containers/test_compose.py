@@ -14,8 +14,8 @@ from typing import Any
 import aiohttp
 import pytest
 
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.tools.embedded.ports import free_ports
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.embedded.ports import free_ports
 from support.deployment.containers import read_compose
 from support.paths import ROOT, SAMPLES
 from support.servers.compose_stack import Stack, run, show

@@ -20,9 +20,9 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
-from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
-from photo_pipeline.tools.embedded.seaweedfs import BUCKET
-from photo_pipeline.tools.site.ports import is_taken
+from photo_pipeline.embedded.ports import LOOPBACK, free_ports
+from photo_pipeline.embedded.seaweedfs import BUCKET
+from photo_pipeline.site.ports import is_taken
 from support.backups import Library
 from support.deployment.machines import Machine, new_project, printed_keys, reachable_at
 from support.guides import as_live_command, has_outputs

@@ -22,10 +22,10 @@ import aiohttp
 import pytest
 from PIL import Image
 
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.tools.embedded.ports import free_ports
-from photo_pipeline.tools.embedded.seaweedfs import CREDENTIALS
-from photo_pipeline.tools.site_folder import BUCKET_COPY_VOLUME
+from photo_pipeline.embedded.ports import free_ports
+from photo_pipeline.embedded.seaweedfs import CREDENTIALS
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.site_folder import BUCKET_COPY_VOLUME
 from released.releases import RELEASES
 from released.store_site import animation
 from support.deployment.machines import (

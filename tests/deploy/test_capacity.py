@@ -11,7 +11,7 @@ import pytest
 from bench import capacity
 from photo_pipeline.api.endpoints.photos.listing import MAX_HORIZONS
 from photo_pipeline.api.services.search.ordered_pages import MAX_SEARCH_S
-from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
+from photo_pipeline.domain.values.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.reconcile import orphaned_files
 from photo_pipeline.storage.estimates import EXACT_UP_TO
 from photo_pipeline.storage.mongo.queries.horizon import MAX_CANDIDATES

@@ -15,12 +15,12 @@ import yaml
 from photo_pipeline.api.access.api_keys.keys import digest_of, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.server.app import ABORT_TIMEOUT_S
-from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.domain.values.pipeline import PIPELINE, SUBSCRIBERS
+from photo_pipeline.pipeline.worker.sandbox.process import IMAGE_MODEL_BYTES, LIBRARY_BYTES
 from photo_pipeline.roles import ROLES
-from photo_pipeline.running.health.server import health_routes
-from photo_pipeline.settings import Settings, read_settings
-from photo_pipeline.worker.sandbox.process import IMAGE_MODEL_BYTES, LIBRARY_BYTES
+from photo_pipeline.runtime.health.server import health_routes
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.settings import Settings, read_settings
 from support.deployment.containers import (
     CONTAINERFILE,
     PER_ROLE,

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from photo_pipeline.tools.embedded.mongod import plan
+from photo_pipeline.embedded.mongod import plan
 from support.deployment.containers import read_compose
 from support.deployment.manifests import PRODUCTION, SINGLE_NODE, of_kind, workloads
 from support.paths import ROOT

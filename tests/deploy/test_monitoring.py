@@ -12,8 +12,7 @@ from prometheus_client import Counter, Gauge, Histogram
 
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.server.routes import routes
-from photo_pipeline.broker.topology import Names, build_topology
-from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
+from photo_pipeline.domain.values.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.errors import (
     BlobUnavailableError,
     OverloadedError,
@@ -21,8 +20,9 @@ from photo_pipeline.errors import (
     StoreUnavailableError,
     error_class,
 )
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.pipeline.broker.topology import Names, build_topology
 from photo_pipeline.roles import ROLES
+from photo_pipeline.runtime.metrics import Metrics
 from support.deployment.manifests import (
     COMPONENT,
     NAME,

@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.domain.moderation import Gate
+from photo_pipeline.domain.values.moderation import Gate
 from photo_pipeline.roles.presets_file import make_plans, read_presets_file
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from support.deployment.containers import copy_deployment, read_compose, role_services
 from support.deployment.site import follow, run_commands
 from support.manual import PAGES, first_cells

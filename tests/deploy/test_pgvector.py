@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import pytest
 
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from support.deployment.containers import pgvector_services, read_compose, role_services
 from support.deployment.manifests import (
     DEPLOY,

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from support.deployment.containers import copy_deployment, read_compose, role_services
 from support.deployment.site import RESTORE_DATA, follow, go_live, run_commands
 from support.manual import PAGES, blocks, page

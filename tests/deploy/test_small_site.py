@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.settings import SECTIONS, read_settings
+from photo_pipeline.runtime.settings import SECTIONS, read_settings
 from support.deployment.containers import (
     PER_ROLE,
     SMALL,

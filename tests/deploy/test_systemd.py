@@ -12,7 +12,7 @@ import pytest
 
 from photo_pipeline.api.server.app import ABORT_TIMEOUT_S
 from photo_pipeline.roles import expand_roles
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from support.manual import blocks, page, section
 from support.paths import ROOT
 

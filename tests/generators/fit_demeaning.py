@@ -18,9 +18,9 @@ import numpy as np
 from photo_pipeline.detectors.inference.siglip import picture_vector, text_vector
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.modes import on_grey
+from photo_pipeline.pipeline.transforms.detect import DETECTOR_SIDE
 from photo_pipeline.search.demeaning import DEMEANING_FILE, PERSON_FILE
 from photo_pipeline.search.vector_math import Vector
-from photo_pipeline.transforms.detect import DETECTOR_SIDE
 
 PHRASES: Final = Path(__file__).with_name("demeaning_phrases.txt")
 REGULARIZATION: Final = 0.01

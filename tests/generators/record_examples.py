@@ -20,9 +20,9 @@ from typing import Any, Final
 import aiohttp
 from PIL import Image
 
+from photo_pipeline.embedded.servers import embedded_servers
 from photo_pipeline.roles import ROLES, run_roles
-from photo_pipeline.settings import read_settings
-from photo_pipeline.tools.embedded.servers import embedded_servers
+from photo_pipeline.runtime.settings import read_settings
 
 LINE: Final = 100
 SAMPLES: Final = Path(__file__).parents[2] / "samples"

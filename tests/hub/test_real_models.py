@@ -16,9 +16,9 @@ from photo_pipeline.detectors.inference.estimates import EstimateCheck, upper_bo
 from photo_pipeline.detectors.inference.nsfw_files import NSFW_CONFIG, NSFW_MODELS, NSFW_WEIGHTS
 from photo_pipeline.detectors.inference.ocr_files import OCR_MODELS
 from photo_pipeline.detectors.unsafe import MARQO_REVIEW, MarqoScorer
-from photo_pipeline.model_download.download import download_missing_models
-from photo_pipeline.settings import WorkSettings
-from photo_pipeline.worker.sandbox.executor import Step, sandbox
+from photo_pipeline.pipeline.model_download.download import download_missing_models
+from photo_pipeline.pipeline.worker.sandbox.executor import Step, sandbox
+from photo_pipeline.runtime.settings import WorkSettings
 from support.fakes.executor import run_one
 from support.models import change_model_settings
 from support.paths import SAMPLES

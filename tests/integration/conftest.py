@@ -4,10 +4,10 @@ from collections.abc import AsyncIterator
 
 import pytest
 
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support import stored_photos
 from support.fakes.photos import FakePhotos
 from support.servers.processes import new_space

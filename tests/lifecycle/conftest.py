@@ -8,7 +8,7 @@ import pytest
 
 from lifecycle.machine import PhotoLife
 from lifecycle.service import Service, running_service
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.servers.processes import new_space
 
 

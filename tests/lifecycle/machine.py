@@ -63,7 +63,7 @@ from lifecycle.service import ATTEMPTS, Service
 from lifecycle.share_actions import ShareActions
 from lifecycle.share_model import Share
 from lifecycle.turn_actions import TurnActions
-from photo_pipeline.tools.recovery.skipping import Period
+from photo_pipeline.backup.recovery.skipping import Period
 from support.tus import BYTES, VERSION, metadata
 
 callers = st.sampled_from(("owner", "owner", BACK_END, "stranger"))

@@ -41,19 +41,19 @@ from lifecycle.model import BACK_END, MAX_QUEUED, MODERATOR, OPERATOR, VISITOR
 from lifecycle.outside import Cache, Receiver, Response
 from lifecycle.presets import EDITED, EDITIONS, Choice, Gets
 from lifecycle.shortcuts import frozen_objects, taking_shortcuts
-from photo_pipeline import extensions
 from photo_pipeline.api.endpoints.pictures import sizing
-from photo_pipeline.broker.deliveries import Delivery, Settlement
+from photo_pipeline.backup.recovery.run import recover
+from photo_pipeline.backup.verify.run import verify
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
-from photo_pipeline.domain.messages import SizeMessage
-from photo_pipeline.jobs.runner import JobRunner
+from photo_pipeline.domain.messages.bodies import SizeMessage
+from photo_pipeline.pipeline import extensions
+from photo_pipeline.pipeline.broker.deliveries import Delivery, Settlement
+from photo_pipeline.pipeline.worker import on_demand
+from photo_pipeline.pipeline.worker.consumer import StageConsumer
+from photo_pipeline.pipeline.worker.on_demand import Sizes
+from photo_pipeline.reconcile.jobs.runner import JobRunner
 from photo_pipeline.roles import run_roles
-from photo_pipeline.settings import Settings, read_settings
-from photo_pipeline.tools.recovery.run import recover
-from photo_pipeline.tools.verify.run import verify
-from photo_pipeline.worker import on_demand
-from photo_pipeline.worker.consumer import StageConsumer
-from photo_pipeline.worker.on_demand import Sizes
+from photo_pipeline.runtime.settings import Settings, read_settings
 from support import flagging_stage
 from support.models import USUAL_NSFW_MODEL
 from support.ocr_model import ocr_model_folder
@@ -73,19 +73,19 @@ OTHER_ROLES = ("api", "notify", "archive", "reconcile")
 
 CONSTANTS = {
     "api.endpoints.pictures.sizing:_REPEAT_AFTER_S": (0.2,) * 300,
-    "jobs.deferred_uploads:ANNOUNCE_INTERVAL_S": 2.9,  # below MAX_SKIPPED_S
-    "jobs.erasure:ARCHIVE_STEP_S": 0.01,
-    "jobs.runner:INTERVAL_S": 0.01,
-    "workflows.purging:BULK_INTERVAL_S": 0.05,
-    "workflows.purging:LEASE_S": 0.1,  # a backup has the lease of a process that has ended since
+    "reconcile.jobs.deferred_uploads:ANNOUNCE_INTERVAL_S": 2.9,  # below MAX_SKIPPED_S
+    "reconcile.jobs.erasure:ARCHIVE_STEP_S": 0.01,
+    "reconcile.jobs.runner:INTERVAL_S": 0.01,
+    "pipeline.purging:BULK_INTERVAL_S": 0.05,
+    "pipeline.purging:LEASE_S": 0.1,  # a backup has the lease of a process that has ended since
     "reconcile.outbox:MIN_AGE_S": 0.1,
     "roles.presets_reload:CHECK_INTERVAL_S": 0.2,
     "roles.reconcile:EXPIRY_INTERVAL_S": 1.0,  # below MAX_SKIPPED_S
     "storage.identity.comparison:CHECK_INTERVAL_S": 86_400.0,  # the workers outlast a restore
     "storage.inventory:MIN_AGE": timedelta(0),  # of the files that ``recover`` looks at
     "storage.mongo.access.resumable_uploads:IDLE_AFTER_S": 86_400.0,  # the model has no clock
-    "webhooks.purge:REPEAT_AFTER_S": 0.0,  # a repeated purge could hide that a later one is missing
-    "webhooks.receiver:MAX_TIMEOUTS": 10**6,  # so that every attempt reaches the receiver
+    "pipeline.webhooks.purge:REPEAT_AFTER_S": 0.0,  # a repeated purge could hide that a later one is missing
+    "pipeline.webhooks.receiver:MAX_TIMEOUTS": 10**6,  # so that every attempt reaches the receiver
 }
 """Delays and limits that no setting changes. A name that the source lacks is ignored."""
 
@@ -566,7 +566,7 @@ def running_service(space: Space) -> Iterator[Service]:
         runner = stack.enter_context(asyncio.Runner(loop_factory=uvloop.new_event_loop))
         service = Service(space, runner.get_loop())
         stack.enter_context(service.pausing_detect())
-        for module in ("running.periodic", "jobs.runner"):
+        for module in ("runtime.periodic", "reconcile.jobs.runner"):
             waiting = f"photo_pipeline.{module}.wait_for_stop"
             stack.enter_context(patch(waiting, service.wait_for_next_run))
         structlog.configure(

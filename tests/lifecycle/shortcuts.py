@@ -17,11 +17,11 @@ from photo_pipeline.storage.mongo import client
 
 SHARD_READERS = (
     "storage.inventory",
-    "storage.missing_takedowns",
-    "tools.recovery.files",
-    "tools.recovery.owners",
-    "tools.recovery.skipping",
-    "tools.recovery.takedowns",
+    "backup.recovery.missing_records",
+    "backup.recovery.files",
+    "backup.recovery.owners",
+    "backup.recovery.skipping",
+    "backup.recovery.takedowns",
 )
 
 

@@ -6,7 +6,7 @@ from typing import Any
 from pydantic_core import to_jsonable_python
 
 from photo_pipeline.roles.presets_file import read_plans
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 
 
 def effective_presets(file: Path) -> dict[str, Any]:

@@ -3,8 +3,8 @@
 import json
 from collections.abc import Iterator
 
-from photo_pipeline.broker.topology import Names, build_topology
-from photo_pipeline.settings import read_settings
+from photo_pipeline.pipeline.broker.topology import Names, build_topology
+from photo_pipeline.runtime.settings import read_settings
 
 
 def queue_lines() -> Iterator[str]:

@@ -23,7 +23,7 @@ from bson import json_util
 from motor.motor_asyncio import AsyncIOMotorClient
 from PIL import Image
 
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
+from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers
 from released import pictures
 from released.store_site import animation
 from support import flagging_stage, tus

@@ -23,7 +23,7 @@ from typing import Any
 
 from PIL import Image
 
-from photo_pipeline.tools.embedded.servers import embedded_servers
+from photo_pipeline.embedded.servers import embedded_servers
 from released.archives import SITE_HOME
 from released.pictures import large_picture
 from support.backups import Library

@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.stages import load
+from photo_pipeline.pipeline.stages import load
 from released.archives import stored_by
 from released.presets import effective_presets
 from released.releases import RELEASES

@@ -3,7 +3,7 @@
 import json
 
 from photo_pipeline.roles.presets_file import read_plans
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from released.archives import stored_by
 from released.releases import RELEASES
 

@@ -7,7 +7,7 @@ import pytest
 
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.roles.resources import open_resources
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from support.backups import ROLES
 from support.outcome_watcher import watching_outcomes
 from support.owners import KEYS, OPERATOR, Caller, http_session

@@ -8,7 +8,7 @@ from pathlib import Path
 import aio_pika
 import psutil
 
-from photo_pipeline.broker.topology import Names
+from photo_pipeline.pipeline.broker.topology import Names
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.held_stage import held_at_work

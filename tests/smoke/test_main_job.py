@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 from PIL import Image, ImageChops
 
-from photo_pipeline.domain.messages import OutcomeEvent
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.domain.messages.bodies import OutcomeEvent
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.outcome_watcher import Watcher, watching_outcomes
 from support.owners import Caller
 from support.paths import SAMPLES

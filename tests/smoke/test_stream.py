@@ -11,7 +11,7 @@ import aiohttp
 import pytest
 from yarl import URL
 
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, new_space
 from support.waiting import DEADLINE_S, until

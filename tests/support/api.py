@@ -21,15 +21,16 @@ from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.api.streaming.throughput import StageThroughput
-from photo_pipeline.broker.queue_counts import QueueCount
-from photo_pipeline.broker.topology import Names, Topology
-from photo_pipeline.domain.messages import DryRunResponse
-from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.messages.bodies import DryRunResponse
 from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.errors import SearchUnavailableError, TrialUnansweredError
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.running.health.checks import Health
-from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.pipeline.broker.queue_counts import QueueCount
+from photo_pipeline.pipeline.broker.topology import Names, Topology
+from photo_pipeline.runtime.health.checks import Health
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.settings import Settings, read_settings
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.mongo.access.credentials import MongoShares
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
 from photo_pipeline.storage.mongo.deferred_uploads import MongoDeferredUploads
@@ -39,7 +40,6 @@ from photo_pipeline.storage.mongo.installation.health_reports import MongoHealth
 from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.urls.public_url import PublicUrl
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.picture_records import FakePictureRecords
 from support.fakes.stores import (

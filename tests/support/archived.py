@@ -6,13 +6,13 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from photo_pipeline.domain.changes import photo_done
-from photo_pipeline.domain.messages import OutcomeEvent, outcome_event
+from photo_pipeline.domain.messages.bodies import OutcomeEvent, outcome_event
 from photo_pipeline.domain.photo import Photo, Rendition, StageSlot, utc_now
-from photo_pipeline.domain.status import PhotoStatus, StageStatus
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.domain.rules.changes import photo_done
+from photo_pipeline.domain.values.status import PhotoStatus, StageStatus
+from photo_pipeline.pipeline.subscribers.archive import Archive
+from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.blobs import IDENTITIES, Blobs, original_key, rendition_key
-from photo_pipeline.subscribers.archive import Archive
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos
 from support.pipeline import make_photo

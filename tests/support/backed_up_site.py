@@ -11,9 +11,14 @@ from uuid import uuid4
 import pytest
 from pytest_aiohttp import AiohttpServer
 
+from photo_pipeline.backup import bucket_copy, copy_folder, run, snapshot
+from photo_pipeline.backup.findings import check_backup
+from photo_pipeline.backup.folder import DUMP, NOT_BACKED_UP
+from photo_pipeline.backup.repository import BackupSnapshot, BackupSummary, Repository
 from photo_pipeline.domain.photo import Photo, Trash, utc_now
 from photo_pipeline.roles.storages import storage_identity
-from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.runtime.finding import Severity
+from photo_pipeline.runtime.settings import Settings, read_settings
 from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.blobs import SHARDS, Blobs, shard_of
 from photo_pipeline.storage.identity.purpose import PHOTOS
@@ -21,17 +26,12 @@ from photo_pipeline.storage.inventory import recorded_files
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.operations.file_removal import remove_deleted
 from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.storage.upload_records import (
     upload_record_key,
     write_upload_record,
 )
-from photo_pipeline.tools.backup import bucket_copy, copy_folder, run, snapshot
-from photo_pipeline.tools.backup.folder import DUMP, NOT_BACKED_UP
-from photo_pipeline.tools.backup.repository import BackupSnapshot, BackupSummary, Repository
-from photo_pipeline.tools.check.backups import check_backup
-from photo_pipeline.tools.check.finding import Severity
-from photo_pipeline.workflows.file_removal import remove_deleted
 from support.mock_bucket import BUCKET, MockBucket
 from support.servers.shared_database import separate_database
 from support.stored_photos import finished_photo, small_photo

@@ -3,7 +3,7 @@
 import os
 from pathlib import Path
 
-from photo_pipeline.stages import resize
+from photo_pipeline.pipeline.stages import resize
 from support.paths import ROOT
 
 _BROKEN = '''
@@ -38,6 +38,6 @@ def break_resize(folder: Path) -> dict[str, str]:
     assert resize.__file__ is not None
     (folder / "resize.py").write_text(_BROKEN.replace("REAL", repr(resize.__file__)))
     (folder / "sitecustomize.py").write_text(
-        f"import photo_pipeline.stages as stages; stages.__path__.insert(0, {str(folder)!r})"
+        f"from photo_pipeline.pipeline import stages; stages.__path__.insert(0, {str(folder)!r})"
     )
     return {"PYTHONPATH": os.pathsep.join([str(folder), str(ROOT / "src")])}

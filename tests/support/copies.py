@@ -7,11 +7,11 @@ from random import Random
 from PIL import Image, ImageDraw, ImageEnhance, ImageOps
 
 from photo_pipeline.domain.presets.resize import ResizeParameters
-from photo_pipeline.domain.removal.blocklist import HashedPicture, Likeness
+from photo_pipeline.domain.rules.removal.blocklist import HashedPicture, Likeness
 from photo_pipeline.imaging.analysis.fingerprint import fingerprint
 from photo_pipeline.imaging.analysis.perceptual_hash import phash
-from photo_pipeline.stages.watermark import WatermarkParameters, watermark
-from photo_pipeline.transforms.resize import resize
+from photo_pipeline.pipeline.stages.watermark import WatermarkParameters, watermark
+from photo_pipeline.pipeline.transforms.resize import resize
 from support.paths import SAMPLES
 
 QUARTER_TURNS = (90, 180, 270)

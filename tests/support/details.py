@@ -3,7 +3,7 @@
 from typing import Any
 
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, StageSlot
-from photo_pipeline.domain.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import SearchTerms
 from support.pipeline import make_photo
 
 

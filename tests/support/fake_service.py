@@ -16,7 +16,11 @@ from aiohttp import BodyPartReader, web
 from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.uploading.file_names import decode_file_name, plain_name
-from photo_pipeline.domain.document import status_document
+from photo_pipeline.cli.submit.batch import submit_each
+from photo_pipeline.cli.submit.command import submit
+from photo_pipeline.cli.submit.result import SubmitResult
+from photo_pipeline.cli.submit.sources.files import PhotoFiles
+from photo_pipeline.cli.submit.upload import SubmitOptions
 from photo_pipeline.domain.photo import (
     Photo,
     PhotoError,
@@ -26,14 +30,10 @@ from photo_pipeline.domain.photo import (
     TimelineEntry,
 )
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.domain.values.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.domain.views.document import status_document
 from photo_pipeline.errors import MissingScopeError
-from photo_pipeline.tools.submit.batch import submit_each
-from photo_pipeline.tools.submit.command import submit
-from photo_pipeline.tools.submit.result import SubmitResult
-from photo_pipeline.tools.submit.sources.files import PhotoFiles
-from photo_pipeline.tools.submit.upload import SubmitOptions
-from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
+from photo_pipeline.runtime.urls.public_url import UNKNOWN, PublicUrl
 
 PICTURE = bytes(500)  # every rendition
 BEGIN = datetime(2026, 1, 1, tzinfo=UTC)

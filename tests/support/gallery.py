@@ -12,7 +12,7 @@ from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.runs.job import JobState, StoredJob
+from photo_pipeline.domain.rules.runs.job import JobState, StoredJob
 from support.api import SETTINGS, api_over
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos

@@ -28,7 +28,7 @@ from typing import Any, Final
 
 import aiohttp
 
-from photo_pipeline.settings import with_settings_file
+from photo_pipeline.runtime.settings import with_settings_file
 from support.manual import DOCS, blocks, page, section
 from support.models import USUAL_NSFW_MODEL
 from support.paths import ROOT, SAMPLES

@@ -25,7 +25,7 @@ from openapi_core.validation.schemas import oas31_schema_validators_factory
 
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
-from photo_pipeline.http.middleware import REQUEST_ID
+from photo_pipeline.runtime.http.middleware import REQUEST_ID
 
 PROBLEM_JSON = "application/problem+json"
 OPEN_METRICS = "application/openmetrics-text"

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from photo_pipeline.domain.search.label_rules import allow_labels
+from photo_pipeline.domain.values.search.label_rules import allow_labels
 
 
 @contextmanager

@@ -11,11 +11,11 @@ from aiohttp import web
 from pymongo import WriteConcern
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.moderation import BY_A_PERSON, WAITING, Gate, Moderation
 from photo_pipeline.domain.photo import Photo, PhotoError, Position, StageSlot, TimelineEntry
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.search.terms import SearchTerms, bands
-from photo_pipeline.domain.status import EventType, PhotoStatus, ReportKind, StageStatus
+from photo_pipeline.domain.values.moderation import BY_A_PERSON, WAITING, Gate, Moderation
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.search.terms import SearchTerms, bands
+from photo_pipeline.domain.values.status import EventType, PhotoStatus, ReportKind, StageStatus
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.photo_changes import search_fields, short_sort_key
 from photo_pipeline.storage.mongo.photos import MongoPhotos

@@ -5,7 +5,11 @@ from typing import Any
 
 from photo_pipeline.detectors.inference.classifier_files import OPEN_NSFW
 from photo_pipeline.detectors.inference.model_settings import model_settings, use_model_settings
-from photo_pipeline.model_download.download import all_missing, all_models, download_missing_models
+from photo_pipeline.pipeline.model_download.download import (
+    all_missing,
+    all_models,
+    download_missing_models,
+)
 
 USUAL_NSFW_MODEL = {"PHOTO_UNSAFE_MODEL": OPEN_NSFW}
 """Tests use the model of the extra ``dev``: it is fast, and the same with and without the hub."""

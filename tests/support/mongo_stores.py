@@ -4,9 +4,9 @@ from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from datetime import datetime
 
-from photo_pipeline.domain.changes import Change, PurgeCause
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.runs.job import StoredJob
+from photo_pipeline.domain.rules.changes import Change, PurgeCause
+from photo_pipeline.domain.rules.runs.job import StoredJob
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.photo_changes import filter_for, update_for

@@ -14,7 +14,7 @@ from zipfile import ZipFile
 import yaml
 
 from photo_pipeline.detectors.inference.session import open_session
-from photo_pipeline.running.cache_folder import cache_folder
+from photo_pipeline.runtime.cache_folder import cache_folder
 
 VERSION = "3.10.0"
 WHEEL_SHA256 = "2fc34e26cd0f48514804a94f8832283039c7334076bff60768b1fed9ad068050"

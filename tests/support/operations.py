@@ -9,11 +9,11 @@ from typing import Any
 from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.broker.queue_counts import QueueCount
-from photo_pipeline.domain.dead_letters.error_origin import fingerprint
+from photo_pipeline.domain.messages.dead_letters.error_origin import fingerprint
 from photo_pipeline.domain.photo import PhotoError, Position, utc_now
-from photo_pipeline.domain.status import PhotoStatus, StageStatus
+from photo_pipeline.domain.values.status import PhotoStatus, StageStatus
 from photo_pipeline.errors import Origin
+from photo_pipeline.pipeline.broker.queue_counts import QueueCount
 from support.api import api_over
 from support.fakes.dead_letters import died, make_case
 from support.pipeline import World, make_photo

@@ -7,9 +7,9 @@ from typing import Any
 import aio_pika
 from aio_pika.abc import AbstractExchange, AbstractIncomingMessage, AbstractQueue
 
-from photo_pipeline.broker.topology import Names, build_topology, declare
-from photo_pipeline.domain.messages import OutcomeEvent
-from photo_pipeline.settings.field_types import each_host
+from photo_pipeline.domain.messages.bodies import OutcomeEvent
+from photo_pipeline.pipeline.broker.topology import Names, build_topology, declare
+from photo_pipeline.runtime.settings.field_types import each_host
 from support.pipeline import TRACE
 from support.servers.processes import Space
 from support.waiting import DEADLINE_S, until

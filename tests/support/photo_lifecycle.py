@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
-from photo_pipeline.domain.changes import Change, photo_done, stage_done, stage_started
-from photo_pipeline.domain.messages import StatusEvent, latest_event
+from photo_pipeline.domain.messages.bodies import StatusEvent, latest_event
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.rules.changes import Change, photo_done, stage_done, stage_started
 from photo_pipeline.storage.photos import Photos
 from support.pipeline import STAGES, make_photo
 

@@ -6,28 +6,28 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.broker.deliveries import Delivery, Settlement
-from photo_pipeline.content_credentials.manifest import Certificate
-from photo_pipeline.domain.changes import photo_deleted, photo_done
-from photo_pipeline.domain.messages import OutcomeEvent, first_message, outcome_event
+from photo_pipeline.domain.messages.bodies import OutcomeEvent, first_message, outcome_event
 from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.runs.new_photo import new_photo
-from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Picture, Stage
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.trace_context import Trace
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.domain.rules.changes import photo_deleted, photo_done
+from photo_pipeline.domain.rules.runs.new_photo import new_photo
+from photo_pipeline.domain.rules.runs.reprocessing import rerun
+from photo_pipeline.domain.values.stage import ORIGINAL, Output, Parameters, Picture, Stage
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.domain.values.trace_context import Trace
+from photo_pipeline.imaging.content_credentials.manifest import Certificate
+from photo_pipeline.pipeline.broker.deliveries import Delivery, Settlement
+from photo_pipeline.pipeline.outbox import Outbox
+from photo_pipeline.pipeline.worker.consumer import StageConsumer
+from photo_pipeline.pipeline.worker.execution.stage_runner import StageRunner
+from photo_pipeline.pipeline.worker.failures import Failures
+from photo_pipeline.pipeline.worker.first_runs import FirstRuns
+from photo_pipeline.pipeline.worker.pauses import Pauses
+from photo_pipeline.pipeline.worker.recorder import Recorder
+from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.blobs import original_key
 from photo_pipeline.storage.mongo.access.credentials import MongoShares, MongoTokens
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
-from photo_pipeline.worker.consumer import StageConsumer
-from photo_pipeline.worker.execution.stage_runner import StageRunner
-from photo_pipeline.worker.failures import Failures
-from photo_pipeline.worker.first_runs import FirstRuns
-from photo_pipeline.worker.pauses import Pauses
-from photo_pipeline.worker.recorder import Recorder
-from photo_pipeline.workflows.outbox import Outbox
 from support.fakes.blobs import FakeBlobs
 from support.fakes.executor import InlineExecutor
 from support.fakes.faults import FaultInjector, ProcessKilled

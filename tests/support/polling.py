@@ -2,7 +2,7 @@
 
 import pytest
 
-from photo_pipeline.running import poller
+from photo_pipeline.runtime import poller
 
 
 def poll_quickly(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -4,8 +4,8 @@ from dataclasses import replace
 from typing import Any
 
 from photo_pipeline.domain.presets.preset import Preset, make_presets
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.stages import load
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.pipeline.stages import load
 from support.pipeline import tiny_stage
 
 STAGES = {

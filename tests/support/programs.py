@@ -11,7 +11,7 @@ from unittest.mock import patch
 
 import pytest
 
-from photo_pipeline.tools.embedded import conda_forge
+from photo_pipeline.embedded import conda_forge
 
 
 @cache

@@ -3,9 +3,9 @@
 from unittest.mock import AsyncMock
 
 from photo_pipeline.api.services import Services
-from photo_pipeline.storage.missing_takedowns import MissingTakedowns
-from photo_pipeline.tools.recovery.documents import DocumentRecovery
-from photo_pipeline.tools.recovery.takedowns import TakedownRecovery
+from photo_pipeline.backup.recovery.documents import DocumentRecovery
+from photo_pipeline.backup.recovery.missing_records import MissingTakedowns
+from photo_pipeline.backup.recovery.takedowns import TakedownRecovery
 
 
 def takedown_recovery(services: Services) -> TakedownRecovery:

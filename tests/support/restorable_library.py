@@ -12,22 +12,24 @@ from unittest.mock import AsyncMock
 import pytest
 
 from photo_pipeline.api.services.erasure import start_photo_erasure
-from photo_pipeline.domain.actor import NOBODY, Actor
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.backup.recovery.run import recover
+from photo_pipeline.backup.verify.run import verify
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.privacy import Privacy, implied_claims, privacy_changes
-from photo_pipeline.domain.removal.blocklist import blocklist_entry
-from photo_pipeline.domain.removal.takedowns import decision_time
-from photo_pipeline.domain.review_changes import photo_judged
-from photo_pipeline.domain.runs.editing import run_edited, with_edit
-from photo_pipeline.domain.runs.job import ActivePhoto, StoredJob
-from photo_pipeline.domain.status import EventType
-from photo_pipeline.jobs.erasure import Erase
+from photo_pipeline.domain.rules.privacy import Privacy, implied_claims, privacy_changes
+from photo_pipeline.domain.rules.removal.blocklist import blocklist_entry
+from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.review_changes import photo_judged
+from photo_pipeline.domain.rules.runs.editing import run_edited, with_edit
+from photo_pipeline.domain.rules.runs.job import ActivePhoto, StoredJob
+from photo_pipeline.domain.values.actor import NOBODY, Actor
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.status import EventType
 from photo_pipeline.reconcile import takedowns
+from photo_pipeline.reconcile.jobs.erasure import Erase
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import storage_identity
-from photo_pipeline.settings import Settings
+from photo_pipeline.runtime.settings import Settings
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
@@ -35,11 +37,9 @@ from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo import takedowns as sources
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database
+from photo_pipeline.storage.operations.restoring import restoring_changes
 from photo_pipeline.storage.photos import update_photo
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.tools.recovery.run import recover
-from photo_pipeline.tools.verify.run import verify
-from photo_pipeline.workflows.restoring import restoring_changes
 from support.pipeline import World
 from support.stored_photos import finished_photo, small_photo
 

@@ -23,28 +23,28 @@ from PIL import Image, ImageDraw
 from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.broker.deliveries import Delivery
 from photo_pipeline.detectors.detector import Detector, Loaded
 from photo_pipeline.detectors.models import PROBLEMS
 from photo_pipeline.detectors.text.reader import Reading
 from photo_pipeline.detectors.unsafe import UNSAFE
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.runs.job import JobAction
-from photo_pipeline.domain.stage import Output
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.rules.runs.job import JobAction
+from photo_pipeline.domain.values.stage import Output
 from photo_pipeline.errors import UnreadableImageError
-from photo_pipeline.jobs.erasure import Erase
-from photo_pipeline.jobs.runner import JobRunner
 from photo_pipeline.migrations.read_metadata import ReadMetadata
+from photo_pipeline.pipeline.broker.deliveries import Delivery
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.pipeline.subscribers.archive import Archive
+from photo_pipeline.pipeline.worker.sandbox.executor import Step
 from photo_pipeline.reconcile.dead_letters import DeadLetterRecorder
+from photo_pipeline.reconcile.jobs.erasure import Erase
+from photo_pipeline.reconcile.jobs.runner import JobRunner
 from photo_pipeline.roles.archive_jobs import archive_photos
-from photo_pipeline.settings import read_settings
-from photo_pipeline.stages import load
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.blobs import photo_prefixes
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
-from photo_pipeline.subscribers.archive import Archive
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.worker.sandbox.executor import Step
 from support.api import api_over
 from support.fakes.blobs import FakeBlobs
 from support.fakes.executor import InlineExecutor

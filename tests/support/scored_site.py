@@ -22,15 +22,15 @@ from photo_pipeline.detectors.flags import add_flags
 from photo_pipeline.detectors.registry import Detections
 from photo_pipeline.detectors.rules import rules_detector, with_tagged_rules
 from photo_pipeline.detectors.unsafe import band
-from photo_pipeline.domain.moderation import Gate, Moderation
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.detect import DetectParameters
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.shared import make_site_presets
-from photo_pipeline.domain.stage import ORIGINAL, Output
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.values.moderation import Gate, Moderation
+from photo_pipeline.domain.values.stage import ORIGINAL, Output
 from photo_pipeline.imaging.views import Views
-from photo_pipeline.stages import detect
-from photo_pipeline.workflows.takedowns import record_takedowns_of
+from photo_pipeline.pipeline.stages import detect
+from photo_pipeline.storage.operations.takedowns import record_takedowns_of
 from support.api import api_over
 from support.fakes.site import FakeSite
 from support.owners import Caller

@@ -6,9 +6,9 @@ from contextlib import asynccontextmanager, suppress
 import numpy as np
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.search.vectors import DIMENSIONS, MODEL
+from photo_pipeline.domain.rules.vectors import DIMENSIONS, MODEL
 from photo_pipeline.errors import SearchUnavailableError
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.search.index import VectorIndex
 from photo_pipeline.search.live_index import LiveIndex
 from photo_pipeline.search.pgvector_index import open_pgvector_index

@@ -11,8 +11,8 @@ from uuid import uuid4
 import bson
 import pytest
 
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.mongo.client import Database, open_database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import PRESETS, ROLES, SIGNING_SECRET, Library
 from support.outcome_watcher import Watcher, watching_outcomes
 from support.owners import KEYS, OPERATOR, Caller, http_session

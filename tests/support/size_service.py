@@ -6,17 +6,17 @@ from typing import Any, cast
 
 from PIL import Image
 
-from photo_pipeline.domain.messages import SizeMessage
+from photo_pipeline.domain.messages.bodies import SizeMessage
 from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.pictures.framing import FRAMING_VERSION
-from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, negotiated_picture
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.runs.editing import with_edit
-from photo_pipeline.domain.stage import Box
-from photo_pipeline.stages import load
+from photo_pipeline.domain.rules.runs.editing import with_edit
+from photo_pipeline.domain.rules.sizes.on_demand import Size, SizedPicture, negotiated_picture
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.pictures.framing import FRAMING_VERSION
+from photo_pipeline.domain.values.stage import Box
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.pipeline.worker.on_demand import Sizes
 from photo_pipeline.storage.blobs import size_key
-from photo_pipeline.worker.on_demand import Sizes
 from support.fakes.stores import FakeSizeUses
 from support.pipeline import World, make_photo, recorded
 

@@ -15,9 +15,9 @@ from typing import IO
 
 import psutil
 
-from photo_pipeline.settings.settings_file import parse_settings_file
+from photo_pipeline.embedded.servers import EmbeddedServers
+from photo_pipeline.runtime.settings.settings_file import parse_settings_file
 from photo_pipeline.storage.mongo.client import open_database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import PRESETS, SIGNING_SECRET
 from support.models import USUAL_NSFW_MODEL
 from support.owners import KEYS

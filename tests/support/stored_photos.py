@@ -9,17 +9,17 @@ from typing import Any
 
 from PIL import Image
 
-from photo_pipeline.content_credentials.manifest import Certificate
 from photo_pipeline.domain.photo import Photo, StageSlot
-from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.status import PhotoStatus, StageStatus
-from photo_pipeline.stages import load
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.status import PhotoStatus, StageStatus
+from photo_pipeline.imaging.content_credentials.manifest import Certificate
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.pipeline.worker.execution.recipe import recipe_hash
+from photo_pipeline.pipeline.worker.execution.stage_runner import StageRunner
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.operations.attribution import subject_for
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.worker.execution.recipe import recipe_hash
-from photo_pipeline.worker.execution.stage_runner import StageRunner
-from photo_pipeline.workflows.attribution import subject_for
 from support.fakes.executor import InlineExecutor
 from support.pipeline import make_photo
 

@@ -17,13 +17,13 @@ from PIL import Image
 
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.stage import Output
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.values.stage import Output
 from photo_pipeline.imaging.metadata.upload import read_upload
-from photo_pipeline.stages import load
-from photo_pipeline.worker.sandbox.executor import Step
-from photo_pipeline.workflows.takedowns import record_takedowns_of
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.pipeline.worker.sandbox.executor import Step
+from photo_pipeline.storage.operations.takedowns import record_takedowns_of
 from support.api import api_over
 from support.owners import Caller
 from support.pipeline import World

@@ -6,8 +6,8 @@ from typing import Any, Final
 
 import numpy as np
 
-from photo_pipeline.domain.search.vectors import DIMENSIONS
-from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage
+from photo_pipeline.domain.rules.vectors import DIMENSIONS
+from photo_pipeline.domain.values.stage import ORIGINAL, Output, Parameters, Stage
 from support.pipeline import tiny_stage
 
 

@@ -17,11 +17,11 @@ from PIL import Image
 from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.settings import read_settings
-from photo_pipeline.stages import load
-from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller

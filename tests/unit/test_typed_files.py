@@ -11,7 +11,7 @@ import pytest
 
 from photo_pipeline.detectors.inference.object_model import read_class_names
 from photo_pipeline.roles.presets_file import read_plans
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 
 ENCODINGS: Mapping[str, Callable[[str], bytes]] = {
     "UTF-8": str.encode,

@@ -12,13 +12,13 @@ FAILED: Final = 1
 def main() -> int:
     """Run the command line and return its exit status."""
     stop_at_sigterm()  # now, because the imports below take most of a second
-    from photo_pipeline.running.garbage import collect_seldom
+    from photo_pipeline.runtime.garbage import collect_seldom
 
     collect_seldom()  # fewer garbage collections speed up the imports below
     try:
         return _run_command()
     except ImportError:
-        from photo_pipeline.server_packages import SERVICE_REMEDY, missing_server_packages
+        from photo_pipeline.runtime.server_packages import SERVICE_REMEDY, missing_server_packages
 
         problem = missing_server_packages()
         if problem is None:
@@ -51,8 +51,8 @@ def report_errors(command: Callable[[], int]) -> int:
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())  # discard buffered output
         return FAILED
     except (PhotoPipelineError, OSError) as error:
-        from photo_pipeline.running.log.output import LogOutput
-        from photo_pipeline.tools.client.console import printable
+        from photo_pipeline.runtime.console import printable
+        from photo_pipeline.runtime.log.output import LogOutput
 
         text = error.message if isinstance(error, PhotoPipelineError) else str(error)
         for line in text.splitlines():

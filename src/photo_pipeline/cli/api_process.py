@@ -10,11 +10,11 @@ from contextlib import suppress
 import structlog
 
 from photo_pipeline.cli.environment import run_service
+from photo_pipeline.cli.process_setup import prepare_process
 from photo_pipeline.roles.api import api_role
 from photo_pipeline.roles.api_processes import Assignment
 from photo_pipeline.roles.resources import open_resources
-from photo_pipeline.running.garbage import freeze_existing_objects
-from photo_pipeline.tools.process_setup import prepare_process
+from photo_pipeline.runtime.garbage import freeze_existing_objects
 
 
 async def _serve(assignment: Assignment) -> None:

@@ -30,7 +30,7 @@ Url = Annotated[
 
 def format_error(error: CycloptsError) -> Text:
     """Format a usage error without the box that cyclopts draws, like all other errors."""
-    from photo_pipeline.tools.client.console import printable  # slow to import
+    from photo_pipeline.runtime.console import printable  # slow to import
 
     message = str(error)
     if isinstance(error, UnusedCliTokensError):

@@ -33,7 +33,7 @@ def known_list(
     limit
         Number of pictures to list.
     """
-    from photo_pipeline.tools.client.blocklist.commands import list_known
+    from photo_pipeline.cli.remote.blocklist.commands import list_known
 
     return run_async(list_known(**service(url), label=label, limit=limit, as_json=json))
 
@@ -66,9 +66,9 @@ def known_add(*files: _Files, label: str, url: Url = None, json: Json = False) -
     for, and warns if the list names such a kind. Adding a list again changes only its label. Adding
     100,000 lines takes about 20 seconds.
     """
-    from photo_pipeline.running.log import set_up_logging
-    from photo_pipeline.settings import ProcessSettings
-    from photo_pipeline.tools.client.blocklist.commands import add_known
+    from photo_pipeline.cli.remote.blocklist.commands import add_known
+    from photo_pipeline.runtime.log import set_up_logging
+    from photo_pipeline.runtime.settings import ProcessSettings
 
     set_up_logging(ProcessSettings(log_level="warning"))  # the sandbox writes log messages
     return run_async(add_known(files, **service(url), label=label, as_json=json))
@@ -83,6 +83,6 @@ def known_remove(*ids: _Ids, label: str | None = None, url: Url = None) -> int:
     label
         Remove all pictures with this label instead.
     """
-    from photo_pipeline.tools.client.blocklist.commands import remove_known
+    from photo_pipeline.cli.remote.blocklist.commands import remove_known
 
     return run_async(remove_known(ids, **service(url), label=label))

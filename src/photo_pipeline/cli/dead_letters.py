@@ -40,7 +40,7 @@ def dead_list(
     limit
         Number of dead letters to list, newest first. The counts include all.
     """
-    from photo_pipeline.tools.client.dead_letters.commands import list_dead
+    from photo_pipeline.cli.remote.dead_letters.commands import list_dead
 
     filters = {"fingerprint": fingerprint, "stage": stage, "state": state, "limit": str(limit)}
     return run_async(list_dead(filters, **service(url), as_json=json))
@@ -55,7 +55,7 @@ def dead_show(id: str, *, url: Url = None, json: Json = False) -> int:  # noqa: 
     id
         Id of the dead letter; `photo-pipeline dead list` prints it.
     """
-    from photo_pipeline.tools.client.dead_letters.commands import show_dead
+    from photo_pipeline.cli.remote.dead_letters.commands import show_dead
 
     return run_async(show_dead(id, **service(url), as_json=json))
 
@@ -76,7 +76,7 @@ def dead_replay(
     dry_run
         Test one of the selected photos on a worker, without storing or changing anything.
     """
-    from photo_pipeline.tools.client.dead_letters.commands import replay_dead
+    from photo_pipeline.cli.remote.dead_letters.commands import replay_dead
 
     _check_selection(ids, fingerprint, everything=everything)
     if dry_run and ids:
@@ -93,7 +93,7 @@ def dead_discard(
     json: Json = False,
 ) -> int:
     """Close dead letters without a retry."""
-    from photo_pipeline.tools.client.dead_letters.commands import discard_dead
+    from photo_pipeline.cli.remote.dead_letters.commands import discard_dead
 
     _check_selection(ids, fingerprint, everything=everything)
     return run_async(discard_dead(ids, fingerprint, **service(url), as_json=json))

@@ -8,7 +8,7 @@ from collections.abc import Collection, Coroutine, Mapping
 from typing import TYPE_CHECKING, Any, TypedDict, TypeVar
 
 if TYPE_CHECKING:
-    from photo_pipeline.settings import Settings
+    from photo_pipeline.runtime.settings import Settings
 
 T = TypeVar("T")
 
@@ -24,7 +24,7 @@ def run_interruptible(work: Coroutine[Any, Any, int]) -> int:
     import asyncio
     import signal
 
-    from photo_pipeline.running.lifecycle import SIGNAL_EXIT_BASE
+    from photo_pipeline.runtime.lifecycle import SIGNAL_EXIT_BASE
 
     async def run() -> int:
         task = asyncio.create_task(work)
@@ -53,8 +53,8 @@ class ServiceOptions(TypedDict):
 
 def service(url: str | None) -> ServiceOptions:
     """Return how to call the service: at *url*, else at PHOTO_URL, else on this machine."""
-    from photo_pipeline.http.addresses import local_url
-    from photo_pipeline.settings import read_settings, with_settings_file
+    from photo_pipeline.runtime.http.addresses import local_url
+    from photo_pipeline.runtime.settings import read_settings, with_settings_file
 
     # Read only these variables and their _FILE forms: an invalid server setting must not matter.
     names = ("PHOTO_URL", "PHOTO_HTTP_HOST", "PHOTO_HTTP_PORT", "PHOTO_API_KEY")
@@ -75,8 +75,8 @@ def set_up(*, quiet: bool = False, plain: bool = False) -> "Settings":
 
     By default, a *quiet* process logs only warnings, and a *plain* one logs sentences.
     """
-    from photo_pipeline.settings import read_settings
-    from photo_pipeline.tools.process_setup import prepare_process
+    from photo_pipeline.cli.process_setup import prepare_process
+    from photo_pipeline.runtime.settings import read_settings
 
     settings = read_settings()
     prepare_process(settings, quiet=quiet, plain=plain)

@@ -53,7 +53,7 @@ def reprocess(
         Do not ask for confirmation. `--to` needs one unless you select the photos with
         `--preset` or `--id`.
     """
-    from photo_pipeline.tools.client.jobs import run_job
+    from photo_pipeline.cli.remote.jobs import run_job
 
     return run_job(
         "reprocess", terms, **service(url), as_json=json, ask=not yes, to=to, from_stage=from_stage
@@ -71,7 +71,7 @@ def hide(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = False)
     yes
         Do not ask for confirmation, which is needed only to hide all photos.
     """
-    from photo_pipeline.tools.client.jobs import run_job
+    from photo_pipeline.cli.remote.jobs import run_job
 
     return run_job("hide", terms, **service(url), as_json=json, ask=not (yes or terms))
 
@@ -87,7 +87,7 @@ def unhide(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = Fals
     yes
         Do not ask for confirmation.
     """
-    from photo_pipeline.tools.client.jobs import run_job
+    from photo_pipeline.cli.remote.jobs import run_job
 
     return run_job("unhide", terms, **service(url), as_json=json, ask=not yes)
 
@@ -105,7 +105,7 @@ def delete(*terms: _Terms, yes: Flag = False, url: Url = None, json: Json = Fals
     yes
         Do not ask for confirmation.
     """
-    from photo_pipeline.tools.client.jobs import run_job
+    from photo_pipeline.cli.remote.jobs import run_job
 
     return run_job("delete", terms, **service(url), as_json=json, ask=not yes)
 
@@ -120,7 +120,7 @@ def restore(*terms: _TrashTerms, yes: Flag = False, url: Url = None, json: Json 
     yes
         Do not ask for confirmation.
     """
-    from photo_pipeline.tools.client.jobs import run_job
+    from photo_pipeline.cli.remote.jobs import run_job
 
     return run_job("restore", terms, **service(url), as_json=json, ask=not yes)
 
@@ -135,7 +135,7 @@ def empty_trash(*terms: _TrashTerms, yes: Flag = False, url: Url = None, json: J
     yes
         Do not ask for confirmation.
     """
-    from photo_pipeline.tools.client.jobs import run_job
+    from photo_pipeline.cli.remote.jobs import run_job
 
     return run_job("empty_trash", terms, **service(url), as_json=json, ask=not yes)
 
@@ -148,7 +148,7 @@ def archive(*terms: _Terms, missing: Flag = False, url: Url = None, json: Json =
     missing
         Copy every finished photo that the archive lacks.
     """
-    from photo_pipeline.tools.client.jobs import run_job
+    from photo_pipeline.cli.remote.jobs import run_job
 
     if not missing:
         raise SettingsError("--missing is required: it copies the photos that the archive lacks")
@@ -161,7 +161,7 @@ def read_metadata(*terms: _Terms, url: Url = None, json: Json = False) -> int:
     The job reads the originals again, and also corrects their keywords. It makes no renditions and
     publishes no outcomes.
     """
-    from photo_pipeline.tools.client.jobs import run_job
+    from photo_pipeline.cli.remote.jobs import run_job
 
     return run_job("read_metadata", terms, **service(url), as_json=json)
 
@@ -172,13 +172,13 @@ jobs = App(name="jobs", help="List, pause, resume or stop bulk jobs.")
 @jobs.default
 def jobs_list(*, url: Url = None, json: Json = False) -> int:
     """List the newest jobs."""
-    from photo_pipeline.tools.client.jobs import list_jobs
+    from photo_pipeline.cli.remote.jobs import list_jobs
 
     return run_async(list_jobs(**service(url), as_json=json))
 
 
 def _change(job_id: str, state: str, url: str | None) -> int:
-    from photo_pipeline.tools.client.jobs import change_job
+    from photo_pipeline.cli.remote.jobs import change_job
 
     return run_async(change_job(**service(url), job_id=job_id, state=state))
 

@@ -48,7 +48,7 @@ def init(
     The folder's group can read all files except `backup.env`. `--json` prints
     `{"keys": {"website": …, "visitor": …, "moderator": …, "admin": …}}`.
     """
-    from photo_pipeline.tools.init import init_site
+    from photo_pipeline.site.init import init_site
 
     return init_site(folder, url=url, origins=origin or (), repository=backup, as_json=json)
 
@@ -87,11 +87,11 @@ def backup(*, keep: str = "14d", daily: str | None = None, take_over: Flag = Fal
     `elsewhere`. The backup never has the archive. To restore it, run `recover --from-backup`. See
     docs/operations/backup.md.
     """
+    from photo_pipeline.backup.daily import back_up_daily, parse_time_of_day
+    from photo_pipeline.backup.heartbeat import read_heartbeat_url
+    from photo_pipeline.backup.repository import Repository
+    from photo_pipeline.backup.run import back_up, parse_keep
     from photo_pipeline.errors import SettingsError, reading_setting
-    from photo_pipeline.tools.backup.daily import back_up_daily, parse_time_of_day
-    from photo_pipeline.tools.backup.heartbeat import read_heartbeat_url
-    from photo_pipeline.tools.backup.repository import Repository
-    from photo_pipeline.tools.backup.run import back_up, parse_keep
 
     if take_over and daily is not None:
         raise SettingsError("--take-over is for a single backup; leave out --daily")
@@ -169,12 +169,12 @@ def recover(
     With `--from-backup`, it refuses a database or a storage that running roles use. To find that
     out, it may wait for 90 seconds. The restored database supersedes the one that it came from.
     """
+    from photo_pipeline.backup.missing_files import restore_missing_files
+    from photo_pipeline.backup.recovery.run import recover as recover_photos
+    from photo_pipeline.backup.recovery.skipping import parse_period
+    from photo_pipeline.backup.restore import list_snapshots, restore
+    from photo_pipeline.backup.take_over import take_over as take_over_site
     from photo_pipeline.errors import SettingsError
-    from photo_pipeline.tools.backup.missing_files import restore_missing_files
-    from photo_pipeline.tools.backup.restore import list_snapshots, restore
-    from photo_pipeline.tools.backup.take_over import take_over as take_over_site
-    from photo_pipeline.tools.recovery.run import recover as recover_photos
-    from photo_pipeline.tools.recovery.skipping import parse_period
 
     if database_only and from_backup is None:
         raise SettingsError("--database-only needs --from-backup")

@@ -16,10 +16,10 @@ from cyclopts import App, Parameter
 
 from photo_pipeline.cli import report_errors, stop_at_sigterm
 from photo_pipeline.cli.arguments import Flag, app, format_error
-from photo_pipeline.tools.site_folder import PHOTOS_VOLUME
+from photo_pipeline.runtime.site_folder import PHOTOS_VOLUME
 
 if TYPE_CHECKING:
-    from photo_pipeline.tools.site.env_file import EnvFile
+    from photo_pipeline.site.env_file import EnvFile
 
 WITH_PROBLEMS: Final = 3  # the scripts have these exit statuses too
 ALREADY_DONE: Final = 4
@@ -46,7 +46,7 @@ def install(
 ) -> None:
     """Write the files of a new site."""
     from photo_pipeline.errors import SettingsError
-    from photo_pipeline.tools.site import installation
+    from photo_pipeline.site import installation
 
     if local:
         if url or backup or storage:
@@ -61,7 +61,7 @@ def install(
 @steps.command
 def is_local() -> int:
     """Succeed if the site is only for this machine, and has no repository for backups."""
-    from photo_pipeline.tools.site import local
+    from photo_pipeline.site import local
 
     return 0 if local.is_local_site() else 1
 
@@ -69,7 +69,7 @@ def is_local() -> int:
 @steps.command
 def fetch_site() -> None:
     """Write the files of a lost site; standard input has its backup.env."""
-    from photo_pipeline.tools.site import installation
+    from photo_pipeline.site import installation
 
     installation.fetch_site(_read_backup_settings())
 
@@ -77,7 +77,7 @@ def fetch_site() -> None:
 @steps.command
 def prepare() -> None:
     """Write .env.new from the settings; standard input has the names that the shell exports."""
-    from photo_pipeline.tools.site import preparation
+    from photo_pipeline.site import preparation
 
     preparation.prepare()
     check_shell()
@@ -86,7 +86,7 @@ def prepare() -> None:
 @steps.command
 def check_shell() -> None:
     """Warn of each setting among the exported names on standard input."""
-    from photo_pipeline.tools.site.shell import shell_warnings
+    from photo_pipeline.site.shell import shell_warnings
 
     for warning in shell_warnings(sys.stdin.read().split()):
         print(warning)  # noqa: T201  # the result
@@ -95,7 +95,7 @@ def check_shell() -> None:
 @steps.command
 def check_ports(own_ports: str) -> None:
     """Refuse a port that another program uses; standard input has Compose's configuration."""
-    from photo_pipeline.tools.site.ports import refuse_taken_ports
+    from photo_pipeline.site.ports import refuse_taken_ports
 
     refuse_taken_ports(sys.stdin.read(), own_ports)
 
@@ -105,7 +105,7 @@ def preflight(role: str) -> int:
     """Run check. A mistake in a file is reported once, and not by each check that reads it."""
     from photo_pipeline.cli.commands import check
     from photo_pipeline.cli.environment import check_start, run_async, set_up
-    from photo_pipeline.tools.site.lost_data import is_database_unused
+    from photo_pipeline.site.lost_data import is_database_unused
 
     settings = set_up(quiet=True)
     has_api = role in ("api", "all")
@@ -123,7 +123,7 @@ def refuse_lost_data() -> None:
     import asyncio
     import os
 
-    from photo_pipeline.tools.site.lost_data import refuse_if_backed_up
+    from photo_pipeline.site.lost_data import refuse_if_backed_up
 
     asyncio.run(refuse_if_backed_up(os.environ))
 
@@ -145,11 +145,11 @@ def restore(
     """
     import os
 
+    from photo_pipeline.backup.recovery.skipping import parse_period
     from photo_pipeline.cli.environment import run_interruptible, set_up
-    from photo_pipeline.tools.recovery.skipping import parse_period
-    from photo_pipeline.tools.site.compose_files import OPTIONS
-    from photo_pipeline.tools.site.next_steps import Platform
-    from photo_pipeline.tools.site.restore import restore_site
+    from photo_pipeline.site.compose_files import OPTIONS
+    from photo_pipeline.site.next_steps import Platform
+    from photo_pipeline.site.restore import restore_site
 
     if kubernetes:
         platform = Platform.kubernetes(*kubernetes)
@@ -180,8 +180,8 @@ def recover(*arguments: Passed) -> int:
 @steps.command(help_flags=())
 def key(file: Path, /, *arguments: Passed) -> int:
     """Run that command, and append its line to *file*."""
-    from photo_pipeline.tools.site.clone import note
-    from photo_pipeline.tools.site.keys import append_key
+    from photo_pipeline.site.clone import note
+    from photo_pipeline.site.keys import append_key
 
     if {"--help", "-h"}.intersection(arguments):
         return _run_command("key", *arguments)
@@ -201,10 +201,10 @@ def key(file: Path, /, *arguments: Passed) -> int:
 @steps.command
 def rehearse() -> int:
     """Restore and check the newest backup; standard input has its backup.env."""
+    from photo_pipeline.backup import rehearsal
     from photo_pipeline.cli.environment import run_interruptible
-    from photo_pipeline.tools.backup import rehearsal
-    from photo_pipeline.tools.process_setup import prepare_process
-    from photo_pipeline.tools.site.rehearsal import rehearsal_settings
+    from photo_pipeline.cli.process_setup import prepare_process
+    from photo_pipeline.site.rehearsal import rehearsal_settings
 
     with TemporaryDirectory() as folder:
         settings = rehearsal_settings(_read_backup_settings(), Path(folder))
@@ -215,7 +215,7 @@ def rehearse() -> int:
 @steps.command
 def plan_move(bucket: str, endpoint: str, region: str = "us-east-1") -> int:
     """Get the bucket's key, and note its URL."""
-    from photo_pipeline.tools.site import growing
+    from photo_pipeline.site import growing
 
     must_copy = growing.plan_move(bucket, endpoint, region)
     return 0 if must_copy else ALREADY_DONE
@@ -228,9 +228,9 @@ def move(
     """Run one part of the move to the bucket at *url*."""
     import asyncio
 
-    from photo_pipeline.running.log import set_up_logging
-    from photo_pipeline.settings import ProcessSettings
-    from photo_pipeline.tools.move_photos.steps import STEPS, Move
+    from photo_pipeline.runtime.log import set_up_logging
+    from photo_pipeline.runtime.settings import ProcessSettings
+    from photo_pipeline.site.move_photos.steps import STEPS, Move
 
     set_up_logging(ProcessSettings(log_level="warning"))
     asyncio.run(STEPS[part](Move.from_environment(volume, url)))
@@ -239,7 +239,7 @@ def move(
 @steps.command
 def use_bucket(url: str) -> None:
     """Write PHOTO_STORAGE_URL."""
-    from photo_pipeline.tools.site import growing
+    from photo_pipeline.site import growing
 
     growing.use_bucket(url)
 
@@ -247,7 +247,7 @@ def use_bucket(url: str) -> None:
 @steps.command
 def check_first_machine() -> None:
     """Refuse unless further machines could work for this site."""
-    from photo_pipeline.tools.site import growing
+    from photo_pipeline.site import growing
 
     growing.require_first_machine()
 
@@ -255,7 +255,7 @@ def check_first_machine() -> None:
 @steps.command
 def pack() -> None:
     """Print the files that a further machine needs."""
-    from photo_pipeline.tools.site import growing
+    from photo_pipeline.site import growing
 
     growing.pack(sys.stdout.buffer)
 
@@ -263,7 +263,7 @@ def pack() -> None:
 @steps.command
 def unpack() -> None:
     """Store the files that pack has printed."""
-    from photo_pipeline.tools.site import growing
+    from photo_pipeline.site import growing
 
     growing.unpack(sys.stdin.buffer)
 
@@ -271,16 +271,16 @@ def unpack() -> None:
 @steps.command
 def print_site() -> None:
     """Print the files of a lost site as a tar archive; standard input has its backup.env."""
-    from photo_pipeline.tools.site.restore import pack_site
+    from photo_pipeline.site.restore import pack_site
 
     pack_site(_read_backup_settings(), sys.stdout.buffer)
 
 
 def _read_backup_settings() -> "EnvFile":
     from photo_pipeline.errors import reading_setting
-    from photo_pipeline.settings.restic import BACKUP_FILE
-    from photo_pipeline.text.user_input import decode_text
-    from photo_pipeline.tools.site.env_file import EnvFile
+    from photo_pipeline.runtime.settings.restic import BACKUP_FILE
+    from photo_pipeline.runtime.text.user_input import decode_text
+    from photo_pipeline.site.env_file import EnvFile
 
     with reading_setting(BACKUP_FILE):
         text = decode_text(sys.stdin.buffer.read())

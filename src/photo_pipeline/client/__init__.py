@@ -23,9 +23,9 @@ from photo_pipeline.client.responses import (
 )
 from photo_pipeline.client.signatures import sign_url, verify_webhook
 from photo_pipeline.client.sync_client import SyncClient
-from photo_pipeline.domain.document import StatusDocument
-from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.messages.bodies import OutcomeEvent
 from photo_pipeline.domain.views.detection import Detection
+from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.domain.views.summary import PhotoSummary
 from photo_pipeline.domain.views.visitor import VisitorPhoto

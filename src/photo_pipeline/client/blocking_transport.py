@@ -20,7 +20,7 @@ from photo_pipeline.client.client import Client
 from photo_pipeline.client.errors import InvalidUrlError, UnreachableError, connection_error
 from photo_pipeline.client.files import FilePart
 from photo_pipeline.client.transport import KEY_HEADER, ServiceRequest, ServiceResponse, Transport
-from photo_pipeline.text.connection_errors import plain_reason
+from photo_pipeline.runtime.text.connection_errors import plain_reason
 
 UPLOAD_CHUNK_BYTES: Final = 256 * 1024
 MAX_TIMER_ERROR_S: Final = 0.02  # a timer of gevent may fire early

@@ -55,13 +55,13 @@ from photo_pipeline.client.transport import (
     raise_unless_status,
     read_object,
 )
-from photo_pipeline.domain.document import RenditionDocument, StatusDocument
-from photo_pipeline.domain.names import SHARE_PREFIX, VISITOR
-from photo_pipeline.domain.status import TERMINAL
+from photo_pipeline.domain.values.names import SHARE_PREFIX, VISITOR
+from photo_pipeline.domain.values.status import TERMINAL
+from photo_pipeline.domain.views.document import RenditionDocument, StatusDocument
 from photo_pipeline.domain.views.review_item import ReviewItem
 from photo_pipeline.domain.views.summary import PhotoSummary
 from photo_pipeline.domain.views.visitor import VisitorPhoto, VisitorRendition
-from photo_pipeline.text.user_input import split_list
+from photo_pipeline.runtime.text.user_input import split_list
 
 MIN_BYTES_PER_S: Final = 16 * 1024  # a slower upload counts as stuck
 MAX_CALL_S: Final = 120.0  # enough to replay hundreds of photos, or to dry-run a slow stage

@@ -12,8 +12,8 @@ import aiohttp
 from aiohttp import hdrs
 
 from photo_pipeline.errors import PermanentError, RequestInProgressError, RetryableError
-from photo_pipeline.http.retry_after import retry_after_s
-from photo_pipeline.text.connection_errors import plain_reason
+from photo_pipeline.runtime.http.retry_after import retry_after_s
+from photo_pipeline.runtime.text.connection_errors import plain_reason
 
 TRY_AGAIN: Final = frozenset(
     {

@@ -4,7 +4,7 @@ import inspect
 import warnings
 from collections.abc import Iterable, Iterator, Mapping
 
-from photo_pipeline.domain.uploads.automatic_fields import AUTOMATIC_FIELDS
+from photo_pipeline.domain.values.uploads.automatic_fields import AUTOMATIC_FIELDS
 
 
 def dropped_fields(fields: Mapping[str, object]) -> Iterator[tuple[str, str]]:

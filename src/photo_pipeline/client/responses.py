@@ -12,8 +12,8 @@ from typing import Generic, TypeVar
 from pydantic import Field, ValidationError
 
 from photo_pipeline.client.errors import UnexpectedAnswerError
-from photo_pipeline.domain.document import StatusDocument
-from photo_pipeline.domain.tolerant_model import TolerantModel
+from photo_pipeline.domain.values.tolerant_model import TolerantModel
+from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.domain.views.summary import PhotoSummary
 from photo_pipeline.domain.views.visitor import VisitorPhoto
 

@@ -9,11 +9,11 @@ from typing import Final
 from yarl import URL
 
 from photo_pipeline.client.errors import InvalidWebhookError, MalformedWebhookError
-from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.messages.bodies import OutcomeEvent
 from photo_pipeline.errors import MalformedMessageError
-from photo_pipeline.text.user_input import split_list
-from photo_pipeline.urls.signed_urls import EXPIRY, SIGNATURE, signature
-from photo_pipeline.webhooks.signing import signed_headers, signing_keys
+from photo_pipeline.runtime.text.user_input import split_list
+from photo_pipeline.runtime.urls.signed_urls import EXPIRY, SIGNATURE, signature
+from photo_pipeline.runtime.webhook_signing import signed_headers, signing_keys
 
 TOLERANCE_S: Final = 300  # as in the libraries of Standard Webhooks
 

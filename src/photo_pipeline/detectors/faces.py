@@ -28,7 +28,7 @@ from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
 from photo_pipeline.detectors.models import FACE_MODEL as MODEL
 from photo_pipeline.detectors.models import FACES_VERSION
-from photo_pipeline.domain.facts.detect import DOUBTFUL_FACES
+from photo_pipeline.domain.values.facts.detect import DOUBTFUL_FACES
 from photo_pipeline.imaging.scale import BICUBIC, BILINEAR, fit, shrink
 
 STRIDES: Final = (8, 16, 32)

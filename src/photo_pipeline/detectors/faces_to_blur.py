@@ -18,8 +18,8 @@ from photo_pipeline.detectors.faces import FACES, MAX_OVERLAP, Effort, detect, s
 from photo_pipeline.detectors.inference.bounding_boxes import non_max_suppression
 from photo_pipeline.detectors.inference.session import Session
 from photo_pipeline.detectors.registry import run_detectors
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.stage import Box
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.stage import Box
 from photo_pipeline.errors import BlurUnavailableError
 from photo_pipeline.imaging.blur import ellipse_around
 from photo_pipeline.imaging.scale import larger

@@ -10,7 +10,7 @@ from photo_pipeline.detectors.detector import Detector
 from photo_pipeline.detectors.faces import FACES, Effort, detect
 from photo_pipeline.detectors.inference.session import Session
 from photo_pipeline.detectors.registry import run_detectors
-from photo_pipeline.domain.stage import Box
+from photo_pipeline.domain.values.stage import Box
 
 QUICK: Final = Effort(longest=400, candidates=300, faces=100, in_doubt=True)
 """Finds faces of at least 1/40 of the longest side, in a third of the usual time. Smaller faces are

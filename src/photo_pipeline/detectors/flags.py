@@ -9,10 +9,10 @@ from photo_pipeline.detectors.codes import MAX_CODES, SMALL_CODES
 from photo_pipeline.detectors.detector import Detector
 from photo_pipeline.detectors.registry import Detections, run_on_view
 from photo_pipeline.detectors.text.checks import add_text
-from photo_pipeline.domain.facts.detect import CODES, FLAGS, RULES
-from photo_pipeline.domain.moderation import Flag
-from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW
 from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.domain.values.facts.detect import CODES, FLAGS, RULES
+from photo_pipeline.domain.values.moderation import Flag
+from photo_pipeline.domain.values.pictures.edit import UNEDITED_VIEW
 from photo_pipeline.imaging.gain_map.display import MAP_ALONE
 from photo_pipeline.imaging.views import LOGO_VIEW, Views
 

@@ -1,7 +1,7 @@
 """Classify pictures with EfficientNet-Lite0: the 1000 classes of ImageNet, and coarse groups.
 
 ImageNet has no class for people, and few for buildings and scenes. Such photos get no label, or
-the label of some minor object. ``domain/search/label_rules.py`` withholds demeaning labels.
+the label of some minor object. ``domain/values/search/label_rules.py`` withholds demeaning labels.
 """
 
 from collections.abc import Iterable, Mapping
@@ -15,7 +15,7 @@ from photo_pipeline.detectors.detector import SCORE_DIGITS, Detector, Facts, Loa
 from photo_pipeline.detectors.inference.conversion.efficientnet import SIDE
 from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
 from photo_pipeline.detectors.models import LABEL_MODEL as MODEL
-from photo_pipeline.domain.search.label_rules import IMAGENET as NAMES
+from photo_pipeline.domain.values.search.label_rules import IMAGENET as NAMES
 from photo_pipeline.imaging.scale import BICUBIC, shrink
 
 MAX_LABELS: Final = 5

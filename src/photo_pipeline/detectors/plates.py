@@ -25,7 +25,7 @@ from photo_pipeline.detectors.inference.problems import (
     ModelUnavailableError,
 )
 from photo_pipeline.detectors.registry import MAX_REASON
-from photo_pipeline.domain.facts.detect import PLATES
+from photo_pipeline.domain.values.facts.detect import PLATES
 from photo_pipeline.imaging.scale import Region
 
 MIN_SCORE: Final = 0.05

@@ -11,9 +11,9 @@ from PIL import Image
 from photo_pipeline.detectors.inference.bounding_boxes import FRACTION_DIGITS
 from photo_pipeline.detectors.plates import MIN_SCORE, PLATE_DETECTOR
 from photo_pipeline.detectors.registry import Detections, run_detectors
-from photo_pipeline.domain.facts.detect import PLATES
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.stage import Box
+from photo_pipeline.domain.values.facts.detect import PLATES
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.stage import Box
 from photo_pipeline.errors import BlurUnavailableError
 from photo_pipeline.imaging.analysis.alignment import find_alignment
 from photo_pipeline.imaging.decode.opening import displayed_size, open_noted

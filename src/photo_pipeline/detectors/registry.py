@@ -26,8 +26,8 @@ from photo_pipeline.detectors.rules import rules_detector
 from photo_pipeline.detectors.tags import TAGS, tags_detector
 from photo_pipeline.detectors.text.reader import TEXT
 from photo_pipeline.detectors.unsafe import UNSAFE, built_in_model_remedy
-from photo_pipeline.domain.facts.detect import NOT_WANTED
 from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.domain.values.facts.detect import NOT_WANTED
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.imaging.decode.out_of_memory import raise_if_out_of_memory
 

@@ -27,9 +27,9 @@ from photo_pipeline.detectors.tags import (
     vectors_of,
 )
 from photo_pipeline.detectors.vocabulary import named_tags
-from photo_pipeline.domain.facts.detect import RULES, DetectFacts, ScoredName
 from photo_pipeline.domain.presets.detect import DEFAULT_MIN_SCORE, DetectParameters
-from photo_pipeline.domain.search.label_rules import shown_facts
+from photo_pipeline.domain.values.facts.detect import RULES, DetectFacts, ScoredName
+from photo_pipeline.domain.values.search.label_rules import shown_facts
 
 MATCH_TO_LOGIT: Final = -16.5
 """Added to a match, so that the default ``min_rule`` gives about 1 % of false alarms."""

@@ -31,8 +31,8 @@ from photo_pipeline.detectors.inference.siglip import (
 )
 from photo_pipeline.detectors.models import IMAGE_MODEL, image_model_problem, siglip_turned_off
 from photo_pipeline.detectors.vocabulary import Word, vocabulary, vocabulary_names
-from photo_pipeline.domain.facts.detect import EXTRA_TAGS_MISSING, ScoredName
 from photo_pipeline.domain.presets.detect import DetectParameters
+from photo_pipeline.domain.values.facts.detect import EXTRA_TAGS_MISSING, ScoredName
 
 VECTORS_FILE: Final = "vocabulary.npy"
 

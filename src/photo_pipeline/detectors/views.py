@@ -10,9 +10,9 @@ from PIL import Image
 
 from photo_pipeline.detectors.registry import Detections, run_on_view
 from photo_pipeline.detectors.unsafe import UNSAFE
-from photo_pipeline.domain.facts.detect import MAIN_VIEW
-from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW
-from photo_pipeline.domain.removal.fingerprint import Fingerprint
+from photo_pipeline.domain.values.facts.detect import MAIN_VIEW
+from photo_pipeline.domain.values.pictures.edit import UNEDITED_VIEW
+from photo_pipeline.domain.values.pictures.fingerprint import Fingerprint
 from photo_pipeline.imaging.analysis.fingerprint import detail, fingerprint
 from photo_pipeline.imaging.analysis.perceptual_hash import phash
 from photo_pipeline.imaging.gain_map.display import MAP_ALONE

@@ -5,8 +5,8 @@ from functools import cache
 from importlib.resources import files
 from typing import NamedTuple
 
-from photo_pipeline.domain.search.tag_names import TagNames
-from photo_pipeline.text.locales import LABELS, read_locales
+from photo_pipeline.domain.values.search.tag_names import TagNames
+from photo_pipeline.runtime.text.locales import LABELS, read_locales
 
 
 class Word(NamedTuple):

@@ -13,22 +13,22 @@ from pydantic.json_schema import SkipJsonSchema
 from uuid_utils import uuid7
 
 from photo_pipeline import clock
-from photo_pipeline.domain.claims import Claims, JobRef
-from photo_pipeline.domain.facts.detect import DetectFacts
-from photo_pipeline.domain.facts.resize import ResizeFacts
-from photo_pipeline.domain.facts.watermark import WatermarkFacts
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
-from photo_pipeline.domain.pictures.content_credentials import Credentials, Edit
-from photo_pipeline.domain.pictures.decoding import DecoderVersion
-from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
-from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.presets.stored import keeps_wide_gamut
 from photo_pipeline.domain.presets.visibility import FOR_NOBODY, Access, Restriction
-from photo_pipeline.domain.provenance import Origin
-from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.stage import (
+from photo_pipeline.domain.values.claims import Claims, JobRef
+from photo_pipeline.domain.values.facts.detect import DetectFacts
+from photo_pipeline.domain.values.facts.resize import ResizeFacts
+from photo_pipeline.domain.values.facts.watermark import WatermarkFacts
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.pictures.content_credentials import Credentials, Edit
+from photo_pipeline.domain.values.pictures.decoding import DecoderVersion
+from photo_pipeline.domain.values.pictures.edit import LastEdit, PhotoEdit
+from photo_pipeline.domain.values.pictures.personal_watermark import WATERMARK
+from photo_pipeline.domain.values.provenance import Origin
+from photo_pipeline.domain.values.receipt import Receipt
+from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.stage import (
     ALT_TEXT,
     ANIMATED,
     DELIVERY,
@@ -38,7 +38,7 @@ from photo_pipeline.domain.stage import (
     Box,
     Subject,
 )
-from photo_pipeline.domain.status import (
+from photo_pipeline.domain.values.status import (
     OUTBOX_EVENTS,
     EventType,
     PhotoStatus,
@@ -46,9 +46,9 @@ from photo_pipeline.domain.status import (
     ReportKind,
     StageStatus,
 )
-from photo_pipeline.domain.texts.camera import Camera
-from photo_pipeline.domain.texts.fields import TAKEN_AT, TextLayers, Texts, embedded_layer
-from photo_pipeline.domain.trace_context import Trace
+from photo_pipeline.domain.values.texts.camera import Camera
+from photo_pipeline.domain.values.texts.fields import TAKEN_AT, TextLayers, Texts, embedded_layer
+from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.errors import PhotoDeletedError
 
 RESIZE: Final = "resize"

@@ -6,7 +6,7 @@ from typing import Final
 
 from PIL import Image, ImageChops, ImageDraw, ImageFilter
 
-from photo_pipeline.domain.stage import Box
+from photo_pipeline.domain.values.stage import Box
 
 BOX: Final = Image.Resampling.BOX
 BILINEAR: Final = Image.Resampling.BILINEAR

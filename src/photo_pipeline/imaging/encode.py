@@ -11,10 +11,10 @@ from typing import Any, Final, TypeVar
 from PIL import Image, ImageFile
 from PIL.JpegImagePlugin import JpegImageFile, get_sampling
 
-from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import AUTO, MAX_EFFORT, MAX_QUALITY, QUALITY, Encoding
 from photo_pipeline.domain.presets.quality import SourceQuality
-from photo_pipeline.domain.stage import Picture
+from photo_pipeline.domain.values.pictures.formats import FORMATS
+from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.imaging import modes
 from photo_pipeline.imaging.containers.chunks import has_palette, is_lossless_webp
 from photo_pipeline.imaging.decode.animation import Frames

@@ -10,9 +10,9 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
-from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import AUTO, Encoding
-from photo_pipeline.domain.stage import Picture
+from photo_pipeline.domain.values.pictures.formats import FORMATS
+from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.encode import NO_FIELDS, ExactEncoding, Fields, encode
 from photo_pipeline.imaging.modes import as_mode, is_transparent, without_hidden_colours

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Final, cast
 from PIL import Image
 from PIL.TiffImagePlugin import TiffImageFile
 
-from photo_pipeline.domain.pictures.edit import UNEDITED_VIEW, PhotoEdit
+from photo_pipeline.domain.values.pictures.edit import UNEDITED_VIEW, PhotoEdit
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.containers.tiff import MAX_PREVIEWS, is_reduced
 from photo_pipeline.imaging.decode.animation import holdable, is_animated, open_frames

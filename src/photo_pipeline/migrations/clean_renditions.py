@@ -15,11 +15,8 @@ from typing import Any, Final
 import structlog
 from pydantic import ValidationError
 
-from photo_pipeline.domain.changes import PurgeCause
-from photo_pipeline.domain.facts.watermark import OWNER_LOGO
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.clean_renditions import visitor_renditions
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import VERSION, Preset
 from photo_pipeline.domain.presets.stored import (
     LEGACY_WATERMARK_TEXTS,
@@ -29,9 +26,12 @@ from photo_pipeline.domain.presets.stored import (
     unmarked_access,
     with_unmarked,
 )
-from photo_pipeline.domain.removal.trash import SAVED_FIELDS
+from photo_pipeline.domain.rules.changes import PurgeCause
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
+from photo_pipeline.domain.values.facts.watermark import OWNER_LOGO
 from photo_pipeline.errors import RetryableError
-from photo_pipeline.stages import load_all
+from photo_pipeline.pipeline.stages import load_all
 from photo_pipeline.storage.mongo.client import (
     Collection,
     Database,

@@ -5,16 +5,16 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from typing import BinaryIO
 
-from photo_pipeline.domain.changes import metadata_read
-from photo_pipeline.domain.removal.takedowns import decision_time
-from photo_pipeline.domain.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.texts.fields import TAKEN_AT, Texts
+from photo_pipeline.domain.rules.changes import metadata_read
+from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.domain.values.texts.fields import TAKEN_AT, Texts
 from photo_pipeline.errors import BlobUnavailableError, PhotoPipelineError
-from photo_pipeline.jobs.actions import DONE, SKIPPED
+from photo_pipeline.pipeline.outbox import Outbox
+from photo_pipeline.reconcile.jobs.actions import DONE, SKIPPED
 from photo_pipeline.storage.originals import open_original
 from photo_pipeline.storage.photos import find_photo
-from photo_pipeline.workflows.outbox import Outbox
 
 
 @dataclass(frozen=True, slots=True)

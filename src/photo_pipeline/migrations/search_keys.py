@@ -5,8 +5,8 @@ from collections.abc import Awaitable, Callable
 from typing import Final
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.search.label_rules import allowed_labels
-from photo_pipeline.running.lifecycle import wait_for_stop
+from photo_pipeline.domain.values.search.label_rules import allowed_labels
+from photo_pipeline.runtime.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 
 INTERVAL_S: Final = 5.0

@@ -4,7 +4,7 @@ from pathlib import Path
 from typing import Final
 
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.signing_secret import import_secrets
 

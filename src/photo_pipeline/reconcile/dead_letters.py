@@ -13,22 +13,22 @@ from typing import Final
 import structlog
 from pydantic import ValidationError
 
-from photo_pipeline.broker.deliveries import Delivery, Settlement
-from photo_pipeline.domain.dead_letters.case_file import (
+from photo_pipeline.domain.messages.dead_letters.case_file import (
     CaseEntry,
     CaseFile,
     CaseState,
     open_case,
     photo_id_of,
 )
-from photo_pipeline.domain.dead_letters.replay import is_of_deletion, is_of_stage
+from photo_pipeline.domain.messages.dead_letters.replay import is_of_deletion, is_of_stage
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import RetryableError
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.pipeline.broker.deliveries import Delivery, Settlement
+from photo_pipeline.pipeline.outbox import RemoveDeadMessages, try_to_remove
 from photo_pipeline.reconcile.deleted_texts import erase_of_deleted
+from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
 from photo_pipeline.storage.photos import Photos, find_photo
-from photo_pipeline.workflows.outbox import RemoveDeadMessages, try_to_remove
 
 log = structlog.get_logger()
 

@@ -7,14 +7,14 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from photo_pipeline.domain.dead_letters.case_file import (
+from photo_pipeline.domain.messages.dead_letters.case_file import (
     CaseState,
 )
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.pipeline.outbox import RemoveDeadMessages, try_to_remove
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.workflows.outbox import RemoveDeadMessages, try_to_remove
 
 ERASE_INTERVAL_S: Final = 5.0
 OVERLAP: Final = timedelta(seconds=5)  # for clocks that differ, and updates that are under way

@@ -16,14 +16,14 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.broker.publisher import Publisher
-from photo_pipeline.broker.queue_counts import CountQueues
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.status import StageStatus
-from photo_pipeline.metrics import Metrics
-from photo_pipeline.running.lifecycle import wait_for_stop
+from photo_pipeline.domain.values.status import StageStatus
+from photo_pipeline.pipeline.broker.publisher import Publisher
+from photo_pipeline.pipeline.broker.queue_counts import CountQueues
+from photo_pipeline.pipeline.outbox import dispatch
+from photo_pipeline.runtime.lifecycle import wait_for_stop
+from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.workflows.outbox import dispatch
 
 log = structlog.get_logger()
 

@@ -5,9 +5,9 @@ from collections.abc import Mapping
 from contextlib import suppress
 from typing import Final, Never
 
-from photo_pipeline.broker.queue_counts import CountQueues
 from photo_pipeline.errors import BrokerUnavailableError, RetryableError
-from photo_pipeline.running.periodic import align_to_tick
+from photo_pipeline.pipeline.broker.queue_counts import CountQueues
+from photo_pipeline.runtime.periodic import align_to_tick
 
 INTERVAL_S: Final = 5.0
 

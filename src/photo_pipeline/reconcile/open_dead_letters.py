@@ -5,9 +5,9 @@ from collections import Counter
 from collections.abc import Iterable
 from typing import Final
 
-from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.dead_letters.attention import DAMAGED_UPLOAD_CODES
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.domain.messages.dead_letters.attention import DAMAGED_UPLOAD_CODES
+from photo_pipeline.pipeline.broker.topology import Names
+from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 
 INTERVAL_S: Final = 5.0

@@ -14,16 +14,16 @@ from typing import Final
 import structlog
 
 from photo_pipeline.domain.photo import created_at, utc_now
-from photo_pipeline.domain.status import UNFINISHED, PhotoStatus
-from photo_pipeline.metrics import Metrics
-from photo_pipeline.running.periodic import SPREAD
+from photo_pipeline.domain.values.status import UNFINISHED, PhotoStatus
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.periodic import SPREAD
 from photo_pipeline.storage.blobs import SHARDS, Blobs, is_size
 from photo_pipeline.storage.inventory import aged_pages, has_original, is_photo_id, is_shared
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
+from photo_pipeline.storage.operations.file_removal import needed_keys
 from photo_pipeline.storage.photos import Photos, Selection
 from photo_pipeline.storage.upload_records import read_upload_record, upload_record_key
-from photo_pipeline.workflows.file_removal import needed_keys
 
 log = structlog.get_logger()
 

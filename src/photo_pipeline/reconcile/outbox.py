@@ -10,14 +10,14 @@ from typing import Final
 import structlog
 
 from photo_pipeline import errors
-from photo_pipeline.broker.publisher import CONFIRM_TIMEOUT_S, MAX_RETRY_S, Publisher
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.pipeline.broker.publisher import CONFIRM_TIMEOUT_S, MAX_RETRY_S, Publisher
+from photo_pipeline.pipeline.outbox import Outbox, is_running
+from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.workflows.outbox import Outbox, is_running
 
 log = structlog.get_logger()
 

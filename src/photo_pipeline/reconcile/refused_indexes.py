@@ -1,7 +1,7 @@
 """Notice that MongoDB refuses to create an index."""
 
 from photo_pipeline.errors import IndexRefusedError
-from photo_pipeline.running.periodic import CreateIndexes
+from photo_pipeline.runtime.periodic import CreateIndexes
 
 
 class IndexCreation:

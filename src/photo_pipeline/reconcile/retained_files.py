@@ -14,10 +14,10 @@ import structlog
 from photo_pipeline.domain.photo import Photo, Removal, utc_now
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WrongStorageError
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.operations.emptying import end_time_in_trash
+from photo_pipeline.storage.operations.file_removal import remove_former_originals
 from photo_pipeline.storage.photos import Photos, find_readable
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.workflows.emptying import end_time_in_trash
-from photo_pipeline.workflows.file_removal import remove_former_originals
 
 log = structlog.get_logger()
 

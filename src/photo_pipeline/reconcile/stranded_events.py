@@ -9,7 +9,7 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.running.lifecycle import run_until
+from photo_pipeline.runtime.lifecycle import run_until
 from photo_pipeline.storage.mongo.installation.state import MongoTopologyPrefixes
 
 log = structlog.get_logger()

@@ -9,15 +9,15 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseState
-from photo_pipeline.domain.dead_letters.replay import is_of_run_before
+from photo_pipeline.domain.messages.dead_letters.case_file import CaseEntry, CaseState
+from photo_pipeline.domain.messages.dead_letters.replay import is_of_run_before
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
+from photo_pipeline.pipeline.outbox import RemoveDeadMessages
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.workflows.outbox import RemoveDeadMessages
 
 log = structlog.get_logger()
 

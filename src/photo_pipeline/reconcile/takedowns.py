@@ -13,13 +13,13 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.removal.takedowns import Takedown, takedowns_of
+from photo_pipeline.domain.rules.removal.takedowns import Takedown, takedowns_of
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.inventory import PAGE
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
+from photo_pipeline.storage.operations.takedowns import record_owner_erasure, record_takedowns
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.workflows.takedowns import record_owner_erasure, record_takedowns
 
 BOOKMARK: Final = "takedowns"
 INTERVAL_S: Final = 10.0

@@ -5,7 +5,7 @@ from collections.abc import Collection
 from typing import Final
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
 from photo_pipeline.storage.photos import Photos
 

@@ -8,18 +8,19 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline import __version__, extensions
+from photo_pipeline import __version__
 from photo_pipeline.domain.photo import DETECT
-from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
+from photo_pipeline.domain.values.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.extensions import search_role_name
-from photo_pipeline.http.addresses import check_port
+from photo_pipeline.pipeline import extensions
+from photo_pipeline.pipeline.extensions import search_role_name
 from photo_pipeline.roles.health_reports import report_health
 from photo_pipeline.roles.resources import Resources, open_resources
-from photo_pipeline.running.garbage import freeze_existing_objects
-from photo_pipeline.running.lifecycle import run_in_background, run_until, stop_on_signals
-from photo_pipeline.settings import HttpSettings, Settings
-from photo_pipeline.text.user_input import find_word, split_list
+from photo_pipeline.runtime.garbage import freeze_existing_objects
+from photo_pipeline.runtime.http.addresses import check_port
+from photo_pipeline.runtime.lifecycle import run_in_background, run_until, stop_on_signals
+from photo_pipeline.runtime.settings import HttpSettings, Settings
+from photo_pipeline.runtime.text.user_input import find_word, split_list
 
 log = structlog.get_logger()
 
@@ -122,7 +123,7 @@ async def run_roles(
     async def run(part: Sequence[str], open_part: OpenPart, resources: Resources) -> None:
         try:
             if DETECT in part and settings.work.unsafe_model:
-                from photo_pipeline.model_download.download import download_classifier
+                from photo_pipeline.pipeline.model_download.download import download_classifier
 
                 await run_until(stop, download_classifier())
                 if stop.is_set():

@@ -16,18 +16,18 @@ from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.api.streaming.throughput import StageThroughput
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
-from photo_pipeline.broker.connection import Link
-from photo_pipeline.broker.dead_letter_queues import DeadLetterQueues
-from photo_pipeline.broker.dry_run import ask_worker
-from photo_pipeline.broker.listener import listening
-from photo_pipeline.broker.queue_counts import QueueCount, count_messages
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
 from photo_pipeline.migrations.clean_renditions import CleanRenditionsMigration
+from photo_pipeline.pipeline.broker.connection import Link
+from photo_pipeline.pipeline.broker.dead_letter_queues import DeadLetterQueues
+from photo_pipeline.pipeline.broker.dry_run import ask_worker
+from photo_pipeline.pipeline.broker.listener import listening
+from photo_pipeline.pipeline.broker.queue_counts import QueueCount, count_messages
 from photo_pipeline.roles.api_processes import SharedPort, sharing_port
 from photo_pipeline.roles.health_reports import measure_space
 from photo_pipeline.roles.presets_reload import following_presets_file
 from photo_pipeline.roles.resources import Resources, refused_formats
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.storage.backends import open_picture_links
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses, MongoSubscriberUses
 from photo_pipeline.storage.mongo.picture_records import MongoPictureRecords

@@ -28,12 +28,12 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.http.listening import open_listeners
 from photo_pipeline.roles.resources import Resources
-from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.running.lifecycle import cancel_all, wait_for_stop
-from photo_pipeline.running.shared_metrics import Mailbox, new_mailbox, sharing_metrics
-from photo_pipeline.settings import Settings
+from photo_pipeline.runtime.backoff import backoff_s
+from photo_pipeline.runtime.http.listening import open_listeners
+from photo_pipeline.runtime.lifecycle import cancel_all, wait_for_stop
+from photo_pipeline.runtime.settings import Settings
+from photo_pipeline.runtime.shared_metrics import Mailbox, new_mailbox, sharing_metrics
 
 log = structlog.get_logger()
 

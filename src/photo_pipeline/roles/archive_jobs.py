@@ -11,21 +11,27 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.broker.consumer import Usable
-from photo_pipeline.domain.messages import OutcomeEvent, outbox_events, outcome_of_run
+from photo_pipeline.domain.messages.bodies import OutcomeEvent, outbox_events, outcome_of_run
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, PhotoResult, Result, StoredJob
-from photo_pipeline.domain.status import EDIT_EVENTS, EventType, PhotoStatus
+from photo_pipeline.domain.rules.runs.job import (
+    ActivePhoto,
+    JobAction,
+    PhotoResult,
+    Result,
+    StoredJob,
+)
+from photo_pipeline.domain.values.status import EDIT_EVENTS, EventType, PhotoStatus
 from photo_pipeline.errors import PermanentError
-from photo_pipeline.jobs import runner as jobs
-from photo_pipeline.jobs.actions import DONE, SKIPPED, Action
-from photo_pipeline.jobs.erasure import erase_from_archive
+from photo_pipeline.pipeline.broker.consumer import Usable
+from photo_pipeline.pipeline.subscribers.archive import Archive
+from photo_pipeline.reconcile.jobs import runner as jobs
+from photo_pipeline.reconcile.jobs.actions import DONE, SKIPPED, Action
+from photo_pipeline.reconcile.jobs.erasure import erase_from_archive
 from photo_pipeline.roles.resources import Resources
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.periodic import PeriodicTask, run_periodic_tasks
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.photos import Photos, find_photo, find_readable
-from photo_pipeline.subscribers.archive import Archive
-from photo_pipeline.urls.public_url import PublicUrl
 
 log = structlog.get_logger()
 

@@ -7,38 +7,38 @@ from functools import partial
 
 import structlog
 
-from photo_pipeline.broker.consumer import Usable, consuming
-from photo_pipeline.broker.deliveries import ConsumerLimits, Handler
-from photo_pipeline.broker.topology import SIZES, Topology
-from photo_pipeline.content_credentials.manifest import Certificate
-from photo_pipeline.content_credentials.opening import open_signer
 from photo_pipeline.detectors.inference.classifier_files import classifier_fingerprint
 from photo_pipeline.domain.photo import DETECT, RESIZE
-from photo_pipeline.domain.pictures.personal_watermark import WATERMARK
-from photo_pipeline.domain.runs.job import JobAction
-from photo_pipeline.jobs import runner as jobs
+from photo_pipeline.domain.rules.runs.job import JobAction
+from photo_pipeline.domain.values.pictures.personal_watermark import WATERMARK
+from photo_pipeline.imaging.content_credentials.manifest import Certificate
 from photo_pipeline.migrations.read_metadata import ReadMetadata
+from photo_pipeline.pipeline.broker.consumer import Usable, consuming
+from photo_pipeline.pipeline.broker.deliveries import ConsumerLimits, Handler
+from photo_pipeline.pipeline.broker.topology import SIZES, Topology
+from photo_pipeline.pipeline.outbox import Outbox
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.pipeline.worker.consumer import StageConsumer
+from photo_pipeline.pipeline.worker.dry_run import DryRuns
+from photo_pipeline.pipeline.worker.execution.phrase_vectors import PhraseVectors
+from photo_pipeline.pipeline.worker.execution.stage_runner import StageRunner
+from photo_pipeline.pipeline.worker.failures import Failures
+from photo_pipeline.pipeline.worker.first_runs import FirstRuns
+from photo_pipeline.pipeline.worker.on_demand import Sizes
+from photo_pipeline.pipeline.worker.pauses import Pauses
+from photo_pipeline.pipeline.worker.recorder import Recorder
+from photo_pipeline.pipeline.worker.sandbox.executor import Sandbox, sandbox
+from photo_pipeline.reconcile.jobs import runner as jobs
+from photo_pipeline.roles.certificate import open_signer
 from photo_pipeline.roles.health_reports import report_detectors
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.roles.stage_models import StageModels, check_fallbacks
-from photo_pipeline.running.garbage import keep_freed_memory
-from photo_pipeline.running.health.checks import service_check
-from photo_pipeline.running.lifecycle import run_in_background, run_until
-from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
-from photo_pipeline.stages import load
+from photo_pipeline.runtime.garbage import keep_freed_memory
+from photo_pipeline.runtime.health.checks import service_check
+from photo_pipeline.runtime.lifecycle import run_in_background, run_until
+from photo_pipeline.runtime.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses, MongoSubscriberUses
-from photo_pipeline.worker.consumer import StageConsumer
-from photo_pipeline.worker.dry_run import DryRuns
-from photo_pipeline.worker.execution.phrase_vectors import PhraseVectors
-from photo_pipeline.worker.execution.stage_runner import StageRunner
-from photo_pipeline.worker.failures import Failures
-from photo_pipeline.worker.first_runs import FirstRuns
-from photo_pipeline.worker.on_demand import Sizes
-from photo_pipeline.worker.pauses import Pauses
-from photo_pipeline.worker.recorder import Recorder
-from photo_pipeline.worker.sandbox.executor import Sandbox, sandbox
-from photo_pipeline.workflows.outbox import Outbox
 
 log = structlog.get_logger()
 

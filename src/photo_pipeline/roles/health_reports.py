@@ -6,9 +6,9 @@ from contextlib import asynccontextmanager, suppress
 from typing import Final, Never
 
 from photo_pipeline.errors import RetryableError, StoreUnavailableError
-from photo_pipeline.metrics import Metrics
-from photo_pipeline.running.health.checks import Health
-from photo_pipeline.running.periodic import align_to_tick
+from photo_pipeline.runtime.health.checks import Health
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.periodic import align_to_tick
 from photo_pipeline.storage.blobs import UNLIMITED, Blobs
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 

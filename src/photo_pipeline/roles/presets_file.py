@@ -12,14 +12,14 @@ from pathlib import Path
 from typing import Any, Final
 
 from photo_pipeline.domain.presets.keys import FileContent
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.shared import make_site_presets
 from photo_pipeline.domain.presets.stored import StoredStages, reads_text
 from photo_pipeline.domain.presets.warnings import PresetWarning
+from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.errors import InvalidPresetError, SettingsError
-from photo_pipeline.settings import Settings
-from photo_pipeline.stages import load_all
-from photo_pipeline.text.user_input import read_text
+from photo_pipeline.pipeline.stages import load_all
+from photo_pipeline.runtime.settings import Settings
+from photo_pipeline.runtime.text.user_input import read_text
 
 _SHIPPED: Final = files("photo_pipeline") / "presets.toml"
 _FILE_KEY: Final = re.compile("(?P<name>.+)[ _-]file", re.IGNORECASE)

@@ -14,13 +14,13 @@ import structlog
 
 from photo_pipeline.detectors.inference.nsfw_files import unsafe_model_problem
 from photo_pipeline.detectors.text.listed_words import unmatchable_words
-from photo_pipeline.domain.presets.plans import Plans
+from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.http.addresses import is_loopback
 from photo_pipeline.roles.presets_file import PresetsFile, make_plans, read_presets_file
-from photo_pipeline.running.health.checks import Health
-from photo_pipeline.running.reloading import reloading
-from photo_pipeline.settings import Settings
+from photo_pipeline.runtime.health.checks import Health
+from photo_pipeline.runtime.http.addresses import is_loopback
+from photo_pipeline.runtime.reloading import reloading
+from photo_pipeline.runtime.settings import Settings
 
 log = structlog.get_logger()
 

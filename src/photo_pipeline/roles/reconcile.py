@@ -7,23 +7,15 @@ from dataclasses import replace
 from functools import partial
 from typing import Final
 
-from photo_pipeline.broker.connection import Link, open_link
-from photo_pipeline.broker.dead_letter_queues import DeadLetterQueues
-from photo_pipeline.broker.queue_counts import count_messages, count_stranded
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.runs.job import JobAction
+from photo_pipeline.domain.rules.runs.job import JobAction
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.jobs import deferred_uploads, feeder
-from photo_pipeline.jobs import runner as jobs
-from photo_pipeline.jobs.actions import Reprocess
-from photo_pipeline.jobs.background_uploads import BackgroundStarter
-from photo_pipeline.jobs.claims import delete_photos, restore_photos, set_private
-from photo_pipeline.jobs.copies import RejectCopies
-from photo_pipeline.jobs.emptying import EmptyTrash
-from photo_pipeline.jobs.erasure import Erase
-from photo_pipeline.jobs.gate_problems import GateProblems
-from photo_pipeline.jobs.stage_queues import StageQueues
 from photo_pipeline.migrations import search_keys, tombstones
+from photo_pipeline.pipeline import refused_events
+from photo_pipeline.pipeline.broker.connection import Link, open_link
+from photo_pipeline.pipeline.broker.dead_letter_queues import DeadLetterQueues
+from photo_pipeline.pipeline.broker.queue_counts import count_messages, count_stranded
+from photo_pipeline.pipeline.outbox import Outbox, erase_dead_letters
 from photo_pipeline.reconcile import (
     lost_messages,
     open_dead_letters,
@@ -37,13 +29,23 @@ from photo_pipeline.reconcile import (
 )
 from photo_pipeline.reconcile.dead_letters import PREFETCH, DeadLetterRecorder
 from photo_pipeline.reconcile.deleted_texts import ERASE_INTERVAL_S, DeletedTexts
+from photo_pipeline.reconcile.jobs import deferred_uploads, feeder
+from photo_pipeline.reconcile.jobs import runner as jobs
+from photo_pipeline.reconcile.jobs.actions import Reprocess
+from photo_pipeline.reconcile.jobs.background_uploads import BackgroundStarter
+from photo_pipeline.reconcile.jobs.claims import delete_photos, restore_photos, set_private
+from photo_pipeline.reconcile.jobs.copies import RejectCopies
+from photo_pipeline.reconcile.jobs.emptying import EmptyTrash
+from photo_pipeline.reconcile.jobs.erasure import Erase
+from photo_pipeline.reconcile.jobs.gate_problems import GateProblems
+from photo_pipeline.reconcile.jobs.stage_queues import StageQueues
 from photo_pipeline.reconcile.missing_subscribers import MissingSubscribers
 from photo_pipeline.reconcile.overdue_backup import OverdueBackup
 from photo_pipeline.reconcile.refused_indexes import IndexCreation
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.running.periodic import PeriodicTask, run_periodic_tasks
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.storage.mongo.access.resumable_uploads import EXPIRY_INTERVAL_S
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
@@ -55,8 +57,6 @@ from photo_pipeline.storage.mongo.installation.state import (
 from photo_pipeline.storage.mongo.reruns import successful_reruns
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources, MongoTombstones
-from photo_pipeline.workflows import refused_events
-from photo_pipeline.workflows.outbox import Outbox, erase_dead_letters
 
 LINK_TIMEOUT_S: Final = 5.0  # ample for connecting, and short enough not to delay a stop
 PURGE_METRICS_INTERVAL_S: Final = 10.0

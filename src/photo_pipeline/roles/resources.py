@@ -8,21 +8,24 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import chain
 
-from photo_pipeline import extensions
-from photo_pipeline.broker.publisher import Publisher, open_publisher
-from photo_pipeline.broker.search_client import SearchClient, open_search_client
-from photo_pipeline.broker.topology import Declarations, Names, Topology, build_topology
-from photo_pipeline.domain.pictures.formats import parse_formats
+from photo_pipeline.domain.values.pictures.formats import parse_formats
 from photo_pipeline.errors import reading_setting
-from photo_pipeline.http.addresses import leads_to_other_machine
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.pipeline import extensions
+from photo_pipeline.pipeline.broker.publisher import Publisher, open_publisher
+from photo_pipeline.pipeline.broker.search_client import SearchClient, open_search_client
+from photo_pipeline.pipeline.broker.topology import Declarations, Names, Topology, build_topology
+from photo_pipeline.pipeline.refused_events import RefusedEvents
 from photo_pipeline.roles.storages import open_storage
 from photo_pipeline.roles.url_signer import open_url_signer
-from photo_pipeline.running.health.checks import Health
-from photo_pipeline.running.health.server import serving_probes
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.running.periodic import TICK_S, align_to_tick
-from photo_pipeline.settings import BrokerSettings, HttpSettings, Settings
+from photo_pipeline.runtime.health.checks import Health
+from photo_pipeline.runtime.health.server import serving_probes
+from photo_pipeline.runtime.http.addresses import leads_to_other_machine
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.periodic import TICK_S, align_to_tick
+from photo_pipeline.runtime.settings import BrokerSettings, HttpSettings, Settings
+from photo_pipeline.runtime.text.user_input import parse_word
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
 from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.access import credentials
@@ -49,11 +52,8 @@ from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.server_time import follow_clock, synchronize_clock
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
+from photo_pipeline.storage.operations.takedowns import record_takedowns_of
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.text.user_input import parse_word
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.workflows.refused_events import RefusedEvents
-from photo_pipeline.workflows.takedowns import record_takedowns_of
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -9,14 +9,14 @@ from typing import Never
 
 import structlog
 
-from photo_pipeline.broker.topology import SEARCH
 from photo_pipeline.detectors.models import TEXT_MODELS
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import SearchUnavailableError, StoreUnavailableError
-from photo_pipeline.model_download.download import keep_downloading
+from photo_pipeline.pipeline.broker.topology import SEARCH
+from photo_pipeline.pipeline.model_download.download import keep_downloading
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.resources import Resources
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.search.index import VectorIndex
 from photo_pipeline.search.live_index import LiveIndex
 from photo_pipeline.search.polling import POLL_INTERVAL_S

@@ -20,11 +20,11 @@ from photo_pipeline.detectors.models import (
     problems,
     verification_problem,
 )
-from photo_pipeline.domain.facts.detect import PLATES, TEXT, UNSAFE
 from photo_pipeline.domain.photo import DETECT, RESIZE
-from photo_pipeline.domain.stage import Stage
+from photo_pipeline.domain.values.facts.detect import PLATES, TEXT, UNSAFE
+from photo_pipeline.domain.values.stage import Stage
 from photo_pipeline.errors import DetectionUnavailableError
-from photo_pipeline.model_download.download import (
+from photo_pipeline.pipeline.model_download.download import (
     detector_models,
     keep_downloading,
     nsfw_models,
@@ -32,8 +32,8 @@ from photo_pipeline.model_download.download import (
     plate_models,
     reported_failures,
 )
-from photo_pipeline.worker.pauses import Pauses
-from photo_pipeline.worker.sandbox.executor import Sandbox
+from photo_pipeline.pipeline.worker.pauses import Pauses
+from photo_pipeline.pipeline.worker.sandbox.executor import Sandbox
 
 log = structlog.get_logger()
 

@@ -6,8 +6,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
 from photo_pipeline.errors import WrongStorageError
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.settings import StoreSettings
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.settings import StoreSettings
 from photo_pipeline.storage.backends import local_folder, open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.comparison import StorageIdentity

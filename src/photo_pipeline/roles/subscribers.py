@@ -9,26 +9,26 @@ from typing import TYPE_CHECKING, Final, Never, cast
 
 import structlog
 
-from photo_pipeline.broker.consumer import Usable
-from photo_pipeline.broker.topology import with_receivers
 from photo_pipeline.errors import StoreUnavailableError
+from photo_pipeline.pipeline.broker.consumer import Usable
+from photo_pipeline.pipeline.broker.topology import with_receivers
+from photo_pipeline.pipeline.subscribers import Handle, Subscriber, Tools, load
+from photo_pipeline.pipeline.worker.events.erasure import WithoutErasedData
+from photo_pipeline.pipeline.worker.events.failures import EVERY_RECEIVER, EventFailures
+from photo_pipeline.pipeline.worker.events.subscriber import EventDistributor, SubscriberConsumer
 from photo_pipeline.roles.consumers import consuming_queue
 from photo_pipeline.roles.health_reports import measure_space
 from photo_pipeline.roles.resources import Resources
 from photo_pipeline.roles.storages import open_storage
 from photo_pipeline.roles.unconfigured_subscriber import HandleWithoutSetting
-from photo_pipeline.running.lifecycle import only_first_error, run_in_background
+from photo_pipeline.runtime.lifecycle import only_first_error, run_in_background
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.confirmed_blobs import ROOM_BYTES
 from photo_pipeline.storage.identity.purpose import Purpose
 from photo_pipeline.storage.mongo.installation.state import MongoSubscriberUses
-from photo_pipeline.subscribers import Handle, Subscriber, Tools, load
-from photo_pipeline.worker.events.erasure import WithoutErasedData
-from photo_pipeline.worker.events.failures import EVERY_RECEIVER, EventFailures
-from photo_pipeline.worker.events.subscriber import EventDistributor, SubscriberConsumer
 
 if TYPE_CHECKING:
-    from photo_pipeline.subscribers.archive import Archive
+    from photo_pipeline.pipeline.subscribers.archive import Archive
 
 MIN_ARCHIVE_PREFETCH: Final = 8  # a copy mostly waits for the storages
 DISTRIBUTION_PREFETCH: Final = 100  # high, because distributing only waits for publisher confirms

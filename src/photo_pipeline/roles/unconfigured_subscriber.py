@@ -8,11 +8,11 @@ from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from typing import Final
 
-from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.messages.bodies import OutcomeEvent
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import MissingSettingError
+from photo_pipeline.pipeline.subscribers import Handle
 from photo_pipeline.storage.mongo.installation.state import MongoSubscriberUses, SubscriberUse
-from photo_pipeline.subscribers import Handle
 
 REMEMBERED: Final = timedelta(minutes=10)
 """How long events are kept for a process that has the setting, after it was last seen. Once the

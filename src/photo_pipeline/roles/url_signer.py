@@ -7,15 +7,15 @@ from dataclasses import replace
 from typing import Final, Never
 
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.running.periodic import align_to_tick
-from photo_pipeline.settings import AccessSettings
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.periodic import align_to_tick
+from photo_pipeline.runtime.settings import AccessSettings
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from photo_pipeline.storage.mongo.client import READINESS_S, Database
 from photo_pipeline.storage.mongo.installation.signing_secret import (
     delete_secrets,
     read_or_create_secrets,
 )
-from photo_pipeline.urls.signed_urls import Signer
 
 READ_INTERVAL_S: Final = 30.0  # all processes agree this soon after the stored secret has changed
 RETRY_S: Final = 0.5

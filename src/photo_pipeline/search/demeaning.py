@@ -10,7 +10,7 @@ from functools import cache
 from importlib.resources import files
 from typing import Final
 
-from photo_pipeline.domain.search.folding import fold
+from photo_pipeline.domain.values.search.folding import fold
 from photo_pipeline.search.vector_math import Classifier, Vector, read_vector
 
 DEMEANING_FILE: Final = "demeaning_text.f16"

@@ -12,8 +12,8 @@ import numpy as np
 import simsimd
 from numpy.typing import NDArray
 
-from photo_pipeline.domain.search.messages import SCORE_DIGITS, Hit
-from photo_pipeline.domain.search.vectors import DIMENSIONS
+from photo_pipeline.domain.messages.search import SCORE_DIGITS, Hit
+from photo_pipeline.domain.rules.vectors import DIMENSIONS
 from photo_pipeline.search.ranking import Query
 from photo_pipeline.search.vector_math import Vector, subtract_mean
 

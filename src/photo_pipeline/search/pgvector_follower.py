@@ -14,7 +14,7 @@ import structlog
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import RetryableError, SearchUnavailableError
-from photo_pipeline.running.lifecycle import wait_for_stop
+from photo_pipeline.runtime.lifecycle import wait_for_stop
 from photo_pipeline.search.polling import OVERLAP, Poller
 from photo_pipeline.search.vector_math import Vector, subtract_mean
 from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress

@@ -9,7 +9,7 @@ from typing import Final, Never
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import RetryableError, SearchUnavailableError
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.search.pgvector_follower import PgvectorFollower, raise_if_foreign
 from photo_pipeline.search.polling import POLL_INTERVAL_S
 from photo_pipeline.search.ranking import Query, Ranking

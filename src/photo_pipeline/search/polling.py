@@ -5,8 +5,8 @@ from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from typing import Final, Never
 
-from photo_pipeline.running.lifecycle import wait_for_stop
-from photo_pipeline.running.periodic import align_to_tick
+from photo_pipeline.runtime.lifecycle import wait_for_stop
+from photo_pipeline.runtime.periodic import align_to_tick
 
 POLL_INTERVAL_S: Final = 2.0
 MAX_CATCH_UP_S: Final = 1.0  # after this wait, a request searches the index as it is

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Protocol
 
-from photo_pipeline.domain.search.messages import Hit
+from photo_pipeline.domain.messages.search import Hit
 from photo_pipeline.search.vector_math import Classifier, Vector
 
 

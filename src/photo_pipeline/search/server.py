@@ -10,17 +10,17 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.broker.deliveries import Delivery, Settlement
-from photo_pipeline.broker.publisher import Publisher
 from photo_pipeline.detectors.inference.siglip import LOGIT_BIAS, LOGIT_SCALE
-from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
+from photo_pipeline.domain.messages.search import SearchRequest, SearchResponse
 from photo_pipeline.errors import MalformedMessageError, RetryableError
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.pipeline.broker.deliveries import Delivery, Settlement
+from photo_pipeline.pipeline.broker.publisher import Publisher
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.settings.sections import SearchSettings
 from photo_pipeline.search.demeaning import PERSON_FILE, classifier, is_demeaning
 from photo_pipeline.search.index import VectorIndex
 from photo_pipeline.search.ranking import Query, Ranking, SearchIndex
 from photo_pipeline.search.vector_math import Vector, as_array
-from photo_pipeline.settings.sections import SearchSettings
 from photo_pipeline.storage.vectors import Vectors
 
 log = structlog.get_logger()

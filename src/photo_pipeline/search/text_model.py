@@ -15,10 +15,10 @@ from typing import Final, Never
 
 import structlog
 
-from photo_pipeline.domain.search.vectors import VECTOR_BYTES
+from photo_pipeline.domain.rules.vectors import VECTOR_BYTES
 from photo_pipeline.errors import SearchUnavailableError
-from photo_pipeline.model_download.download import OnChange
-from photo_pipeline.running.backoff import backoff_s
+from photo_pipeline.pipeline.model_download.download import OnChange
+from photo_pipeline.runtime.backoff import backoff_s
 
 log = structlog.get_logger()
 

@@ -15,7 +15,7 @@ from typing import Final
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.inference.siglip import load_text_model, text_vector
-from photo_pipeline.settings import WorkSettings
+from photo_pipeline.runtime.settings import WorkSettings
 
 MAX_CACHED: Final = 1000  # each page of a search asks for the same text
 

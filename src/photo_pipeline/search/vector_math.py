@@ -7,7 +7,7 @@ from typing import NamedTuple
 import numpy as np
 from numpy.typing import NDArray
 
-from photo_pipeline.domain.search.vectors import DIMENSIONS
+from photo_pipeline.domain.rules.vectors import DIMENSIONS
 
 Vector = NDArray[np.float32]
 

@@ -7,7 +7,7 @@ from typing import Final, Protocol
 from urllib.parse import unquote, urlsplit
 
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.settings.s3_url import S3Url
+from photo_pipeline.runtime.settings.s3_url import S3Url
 from photo_pipeline.storage.blobs import Blobs, PictureLinks
 from photo_pipeline.storage.local.files import FileBlobs
 

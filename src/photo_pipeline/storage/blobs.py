@@ -9,8 +9,8 @@ from pathlib import PurePosixPath
 from typing import BinaryIO, Final, NamedTuple, Protocol, TypeVar
 
 from photo_pipeline.domain.photo import OriginalFile, Photo, new_photo_id
-from photo_pipeline.domain.pictures.on_demand import SizedPicture
-from photo_pipeline.domain.uploads.file_names import with_extension
+from photo_pipeline.domain.rules.sizes.on_demand import SizedPicture
+from photo_pipeline.domain.values.uploads.file_names import with_extension
 from photo_pipeline.errors import MissingBlobError
 
 ORIGINALS: Final = "originals"

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 from typing import Final, NamedTuple
 
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.pictures.edit import UNEDITED, PhotoEdit
+from photo_pipeline.domain.values.pictures.edit import UNEDITED, PhotoEdit
 from photo_pipeline.errors import DamagedRecordError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
 

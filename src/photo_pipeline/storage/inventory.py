@@ -12,10 +12,10 @@ from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
 from photo_pipeline.domain.photo import Photo, Removal, created_at
-from photo_pipeline.domain.removal.trash import undeleted
-from photo_pipeline.domain.runs.editing import awaits_pictures
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.removal.trash import undeleted
+from photo_pipeline.domain.rules.runs.editing import awaits_pictures
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.storage.blobs import IDENTITIES, ORIGINALS, SHARDS, Blobs, photo_prefixes
 from photo_pipeline.storage.edit_files import edit_files
 from photo_pipeline.storage.photos import Photos, Selection

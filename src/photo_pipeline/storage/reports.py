@@ -1,7 +1,7 @@
 """The interface for counting the reports about a photo.
 
 A photo's timeline lists only its first reports, and further reports are only counted. A *reference*
-is the client's id for a report. See ``domain/reports.py``.
+is the client's id for a report. See ``domain/rules/reports.py``.
 """
 
 from typing import Protocol

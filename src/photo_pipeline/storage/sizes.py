@@ -5,7 +5,7 @@ from pathlib import PurePosixPath
 from typing import Final
 
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.pictures.on_demand import Size
+from photo_pipeline.domain.rules.sizes.on_demand import Size
 from photo_pipeline.storage.blobs import Blobs, is_size, photo_prefixes
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 

@@ -12,7 +12,7 @@ from collections import defaultdict
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from photo_pipeline.domain.removal.takedowns import Takedown, TakedownDetails, TakedownKind
+from photo_pipeline.domain.rules.removal.takedowns import Takedown, TakedownDetails, TakedownKind
 from photo_pipeline.errors import DamagedRecordError
 from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs, shard_of
 

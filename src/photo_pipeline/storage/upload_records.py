@@ -12,10 +12,10 @@ from typing import Final
 from pydantic import BaseModel
 
 from photo_pipeline.domain.photo import WITH_FILES, Photo, utc_now
-from photo_pipeline.domain.pictures.decoding import DecoderVersion
-from photo_pipeline.domain.removal.trash import undeleted
-from photo_pipeline.domain.runs.replacing import with_candidate
-from photo_pipeline.domain.texts.fields import CREATOR
+from photo_pipeline.domain.rules.removal.trash import undeleted
+from photo_pipeline.domain.rules.runs.replacing import with_candidate
+from photo_pipeline.domain.values.pictures.decoding import DecoderVersion
+from photo_pipeline.domain.values.texts.fields import CREATOR
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
 from photo_pipeline.storage.photos import Photos

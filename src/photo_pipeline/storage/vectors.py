@@ -1,11 +1,11 @@
-"""The interface of the store of embedding vectors (``domain/search/vectors.py``)."""
+"""The interface of the store of embedding vectors (``domain/rules/vectors.py``)."""
 
 from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Final, Protocol
 
 from photo_pipeline.domain.photo import DETECT, Photo
-from photo_pipeline.domain.search.vectors import expects_vector
+from photo_pipeline.domain.rules.vectors import expects_vector
 
 KEEP_REMOVALS: Final = timedelta(days=7)
 """How long a removal is kept, so that lagging search indexes and late workers notice it."""

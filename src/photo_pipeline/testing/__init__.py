@@ -51,7 +51,7 @@ def photo_pipeline(
 
 @pytest.fixture(scope="session")
 def _photo_pipeline_launcher(tmp_path_factory: pytest.TempPathFactory) -> Iterator["Launcher"]:
-    from photo_pipeline.server_packages import FIXTURE_REMEDY, missing_server_packages
+    from photo_pipeline.runtime.server_packages import FIXTURE_REMEDY, missing_server_packages
 
     if problem := missing_server_packages():
         message = f"the fixture photo_pipeline cannot start: {problem}; {FIXTURE_REMEDY}"

@@ -22,13 +22,13 @@ from yarl import URL
 from photo_pipeline.api.access.api_keys.keys import key_line, make_key
 from photo_pipeline.api.access.caller import Scope, parse_scopes
 from photo_pipeline.client import Client, RefusedError, UnreachableError
+from photo_pipeline.embedded.launch import Launch
+from photo_pipeline.embedded.ports import LOOPBACK, free_ports
+from photo_pipeline.embedded.process import Server
+from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers, find_binaries
 from photo_pipeline.errors import EmbeddedServerError, ServerNotInstalledError
 from photo_pipeline.testing.options import Options
 from photo_pipeline.testing.service import Service
-from photo_pipeline.tools.embedded.launch import Launch
-from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
-from photo_pipeline.tools.embedded.process import Server
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers, find_binaries
 
 MAX_SERVICES: Final = 50
 """The servers are replaced after this many tests, because old queues and databases slow them."""

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from photo_pipeline import stages
-from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage
+from photo_pipeline.domain.values.stage import ORIGINAL, Output, Parameters, Stage
+from photo_pipeline.pipeline import stages
 
 load = stages.load
 

@@ -12,7 +12,7 @@ import aiohttp
 from bench.load import Load, View
 from bench.processes import started, until_ready
 from bench.rivals import AVIF_SPEED
-from photo_pipeline.tools.embedded.ports import free_ports
+from photo_pipeline.embedded.ports import free_ports
 
 BARE: Final = "bare aiohttp"
 PICTURE_SERVERS: Final = (BARE, "nginx", "thumbor")

@@ -13,9 +13,9 @@ from uuid import uuid4
 
 from bench.processes import SOURCE, started
 from bench.turns import WORKERS, Workers, database_url, open_database
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
-from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.embedded.servers import EmbeddedServers
+from photo_pipeline.pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 
 TESTS: Final = Path(__file__).parents[2]
 FUSED: Final = ("fused",)

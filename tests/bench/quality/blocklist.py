@@ -16,12 +16,12 @@ from tempfile import TemporaryDirectory
 from PIL import Image, ImageOps
 
 from bench.quality.table import Row, share
-from photo_pipeline.domain.moderation import DoubtfulLabel
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.removal.blocklist import BlocklistEntry, HashedPicture
+from photo_pipeline.domain.rules.removal.blocklist import BlocklistEntry, HashedPicture
+from photo_pipeline.domain.values.moderation import DoubtfulLabel
+from photo_pipeline.embedded.mongod import find_mongod, start_mongod
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.client import open_database
-from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
 from support.copies import CHANGES, HARD_CHANGES, NOTICE_LAYOUTS, decoded, hashed, notice, post
 
 MAX_CHANGED_PHOTOS = 200

@@ -15,16 +15,16 @@ from typing import Final, NamedTuple
 from bench.quality.table import Row, share
 from photo_pipeline.detectors.inference.siglip import text_vector
 from photo_pipeline.detectors.vocabulary import named_tags
-from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.presets.detect import DEFAULT_MIN_RULE, DetectParameters
-from photo_pipeline.domain.search.label_rules import may_misname_person, shows_person
-from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.stage import ORIGINAL, Box
+from photo_pipeline.domain.values.facts.detect import DetectFacts
+from photo_pipeline.domain.values.search.label_rules import may_misname_person, shows_person
+from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.stage import ORIGINAL, Box
+from photo_pipeline.pipeline.transforms.detect import detect
+from photo_pipeline.runtime.settings.sections import SearchSettings
 from photo_pipeline.search.demeaning import PERSON_FILE, classifier, is_demeaning
 from photo_pipeline.search.server import min_cosine
 from photo_pipeline.search.vector_math import Vector, as_array, mean_vector
-from photo_pipeline.settings.sections import SearchSettings
-from photo_pipeline.transforms.detect import detect
 
 MIN_AREA: Final = 0.05
 MIN_CASES: Final = 5  # with fewer photos of a thing, the table does not name it as missed

@@ -12,7 +12,7 @@ from PIL import Image
 
 from bench import ours
 from bench.processes import SOURCE, Role
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 
 MODEL_SETTINGS: Final = ("PHOTO_UNSAFE_MODEL", "PHOTO_MODELS_DIR", "PHOTO_UNDERSTANDING")
 

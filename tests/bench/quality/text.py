@@ -20,10 +20,10 @@ from PIL import Image, ImageDraw, ImageFont
 
 from bench.quality.table import Row, share
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
-from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.presets.detect import CONTACT_KINDS, DetectParameters
-from photo_pipeline.settings import read_settings
-from photo_pipeline.transforms.detect import detect
+from photo_pipeline.domain.values.facts.detect import DetectFacts
+from photo_pipeline.pipeline.transforms.detect import detect
+from photo_pipeline.runtime.settings import read_settings
 
 SIDE: Final = 1280
 MAX_ORDINARY: Final = 200

@@ -8,8 +8,8 @@ import sys
 
 if "--role" in sys.orig_argv and "resize" in sys.orig_argv:
     from photo_pipeline.domain.photo import Photo
-    from photo_pipeline.worker.attempt import Attempt
-    from photo_pipeline.worker.consumer import StageConsumer
+    from photo_pipeline.pipeline.worker.attempt import Attempt
+    from photo_pipeline.pipeline.worker.consumer import StageConsumer
 
     forward = StageConsumer._forward
 

@@ -10,11 +10,11 @@ from collections.abc import AsyncIterator
 from datetime import datetime
 
 if "--role" in sys.orig_argv:
-    from photo_pipeline.broker.publisher import Publisher
     from photo_pipeline.domain.photo import Photo
+    from photo_pipeline.pipeline import outbox as dispatching
+    from photo_pipeline.pipeline.broker.publisher import Publisher
     from photo_pipeline.storage.mongo.photos import MongoPhotos
     from photo_pipeline.storage.photos import Photos
-    from photo_pipeline.workflows import outbox as dispatching
 
     dispatch = dispatching.dispatch
 

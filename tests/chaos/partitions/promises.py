@@ -7,10 +7,10 @@ from typing import Any, Final
 
 from chaos.partitions.installation import APIS, Installation
 from chaos.partitions.traffic import Takedown, Traffic, Upload
-from photo_pipeline.broker.connection import amqp_errors, connect
-from photo_pipeline.domain.messages import OUTCOMES, OutcomeEvent
-from photo_pipeline.domain.status import EventType
+from photo_pipeline.domain.messages.bodies import OUTCOMES, OutcomeEvent
+from photo_pipeline.domain.values.status import EventType
 from photo_pipeline.errors import BrokerUnavailableError
+from photo_pipeline.pipeline.broker.connection import amqp_errors, connect
 
 MAX_READING_S: Final = 30.0  # a node that rejoins its cluster may not respond
 

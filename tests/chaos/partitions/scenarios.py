@@ -26,8 +26,8 @@ from chaos.partitions.installation import (
 from chaos.partitions.minority import observe_minority
 from chaos.partitions.promises import Subscriber, broken_promise
 from chaos.partitions.traffic import Takedown, Traffic
-from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.pipeline.broker.topology import Names
 from support.servers.network import Host, cut_off
 from support.waiting import until
 

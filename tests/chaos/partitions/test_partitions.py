@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.tools.embedded.mongod import find_mongod
+from photo_pipeline.embedded.mongod import find_mongod
 from support.servers.cluster import find_rabbitmq_4
 from support.servers.network import run_in_own_network, why_no_network
 

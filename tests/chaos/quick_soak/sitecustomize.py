@@ -9,7 +9,7 @@ import sys
 if "--role" in sys.orig_argv:
     os.environ["PHOTO_UNDERSTANDING"] = "off"
 elif "soak" in sys.orig_argv:
-    from photo_pipeline.tools.soak import fleet, load, synthetic_photos
+    from photo_pipeline.cli.soak import fleet, load, synthetic_photos
 
     synthetic_photos.SIDE_RANGE = (320, 700)
     load.START_TIMEOUT_S = 600.0

@@ -9,8 +9,8 @@ from typing import Any, Final
 import pytest
 import yaml
 
-from photo_pipeline.settings import read_settings
-from photo_pipeline.tools.embedded.rabbitmq_node import MAX_WAL_BYTES
+from photo_pipeline.embedded.rabbitmq_node import MAX_WAL_BYTES
+from photo_pipeline.runtime.settings import read_settings
 from support.deployment.containers import copy_deployment, read_compose, role_services
 from support.deployment.manifests import (
     DEPLOY,

@@ -10,15 +10,15 @@ from photo_pipeline import __version__
 from photo_pipeline.api.endpoints.photos.status import MAX_POLL_S
 from photo_pipeline.api.server.app import ABORT_TIMEOUT_S
 from photo_pipeline.api.streaming.one_photo import HEARTBEAT_S
-from photo_pipeline.broker.consumer import CANCEL_TIMEOUT_S
 from photo_pipeline.cli.commands import app, check
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.pipeline.broker.consumer import CANCEL_TIMEOUT_S
+from photo_pipeline.pipeline.worker.sandbox.process import IMAGE_MODEL_BYTES, LIBRARY_BYTES
 from photo_pipeline.roles import ROLES, expand_roles
-from photo_pipeline.running.health.checks import CHECK_TIMEOUT_S
-from photo_pipeline.running.health.server import health_routes
-from photo_pipeline.settings import MIB, Settings, read_settings
-from photo_pipeline.worker.sandbox.process import IMAGE_MODEL_BYTES, LIBRARY_BYTES
+from photo_pipeline.runtime.health.checks import CHECK_TIMEOUT_S
+from photo_pipeline.runtime.health.server import health_routes
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.settings import MIB, Settings, read_settings
 from support.deployment.manifests import (
     IN_S3,
     OVERLAYS,

@@ -7,8 +7,8 @@ from typing import Final
 
 import pytest
 
-from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.pipeline.broker.topology import Names
 from support.deployment.manifests import (
     ENCRYPTED,
     OVERLAYS,

@@ -12,8 +12,8 @@ import yaml
 
 from photo_pipeline.api.access.api_keys.keys import digest_of, parse_keys
 from photo_pipeline.api.access.caller import Scope
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.settings import read_settings
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.runtime.settings import read_settings
 from support.deployment.manifests import (
     DEPLOY,
     IN_S3,

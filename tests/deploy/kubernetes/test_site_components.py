@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from photo_pipeline.settings import read_settings
-from photo_pipeline.tools.init import write_site
-from photo_pipeline.tools.site_folder import BUCKET_COPY_VOLUME
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.runtime.site_folder import BUCKET_COPY_VOLUME
+from photo_pipeline.site.init import write_site
 from support.deployment.containers import copy_deployment
 from support.deployment.manifests import (
     SITE,

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.tools.site.clone import DOT_ENV, SETTINGS, DotEnv
-from photo_pipeline.tools.site.compose_files import OPTIONS
-from photo_pipeline.tools.site.env_file import EnvFile
-from photo_pipeline.tools.site.next_steps import Platform
-from photo_pipeline.tools.site.preparation import prepare
+from photo_pipeline.site.clone import DOT_ENV, SETTINGS, DotEnv
+from photo_pipeline.site.compose_files import OPTIONS
+from photo_pipeline.site.env_file import EnvFile
+from photo_pipeline.site.next_steps import Platform
+from photo_pipeline.site.preparation import prepare
 from support.deployment.containers import copy_deployment, read_compose
 from support.deployment.recorded_clone import apply_settings, new_clone
 from support.deployment.site import (

@@ -10,12 +10,12 @@ import pytest
 from photo_pipeline.api.access.api_keys.key_file import read_keys
 from photo_pipeline.api.access.api_keys.keys import digest_of
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.settings import read_settings
-from photo_pipeline.tools.site import refusals
-from photo_pipeline.tools.site.clone import DOT_ENV, KEYS, SETTINGS, DotEnv
-from photo_pipeline.tools.site.env_file import EnvFile
-from photo_pipeline.tools.site.ports import refuse_taken_ports
-from photo_pipeline.tools.site.preparation import prepare
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.site import refusals
+from photo_pipeline.site.clone import DOT_ENV, KEYS, SETTINGS, DotEnv
+from photo_pipeline.site.env_file import EnvFile
+from photo_pipeline.site.ports import refuse_taken_ports
+from photo_pipeline.site.preparation import prepare
 from support.deployment.containers import read_compose, role_services
 from support.deployment.recorded_clone import (
     BACKUP_SECRET,

@@ -5,9 +5,9 @@ from pathlib import Path
 import pytest
 
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.settings import read_settings
-from photo_pipeline.tools.site.clone import BACKUP_SETTINGS
-from photo_pipeline.tools.site.local import is_local_site
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.site.clone import BACKUP_SETTINGS
+from photo_pipeline.site.local import is_local_site
 from support.deployment.machines import printed_keys
 from support.deployment.recorded_clone import RecordedClone, apply_settings, new_clone
 from support.manual import blocks, page, section

@@ -11,8 +11,8 @@ import pytest
 from photo_pipeline.api.access.api_keys.key_file import read_keys
 from photo_pipeline.api.access.api_keys.keys import digest_of
 from photo_pipeline.cli import site_steps
-from photo_pipeline.tools.site.clone import DOT_ENV, KEYS, SETTINGS, DotEnv
-from photo_pipeline.tools.site_folder import BUCKET_COPY_VOLUME
+from photo_pipeline.runtime.site_folder import BUCKET_COPY_VOLUME
+from photo_pipeline.site.clone import DOT_ENV, KEYS, SETTINGS, DotEnv
 from support.deployment.containers import read_compose
 from support.deployment.recorded_clone import (
     ANSWERS,

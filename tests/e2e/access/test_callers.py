@@ -12,7 +12,7 @@ import pytest
 
 from photo_pipeline.api.access.api_keys.keys import key_line, make_key
 from photo_pipeline.api.access.caller import Scope
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.backups import PRESETS, ROLES, SIGNING_SECRET, Library
 from support.outcome_watcher import Watcher, watching_outcomes
 from support.owners import KEYS, OPERATOR, Caller, http_session

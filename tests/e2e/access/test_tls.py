@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.settings import BrokerSettings, StoreSettings
-from photo_pipeline.tools.check.finding import Severity
-from photo_pipeline.tools.check.servers import check_mongodb, check_rabbitmq
-from photo_pipeline.tools.embedded.ports import free_ports
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.ports import free_ports
+from photo_pipeline.embedded.servers import EmbeddedServers
+from photo_pipeline.runtime.finding import Severity
+from photo_pipeline.runtime.settings import BrokerSettings, StoreSettings
+from photo_pipeline.site.check.servers import check_mongodb, check_rabbitmq
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, new_space
 from support.servers.s3 import s3_server

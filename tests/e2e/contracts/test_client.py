@@ -11,7 +11,7 @@ import pytest
 from photo_pipeline.api.access.api_keys.keys import key_line, make_key
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.client import RefusedError
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
 from support.servers.commands import run_command
 from support.servers.processes import Fleet, new_space

@@ -14,7 +14,7 @@ from photo_pipeline.api.access.api_keys.keys import key_line, make_key
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.client import RefusedError
 from photo_pipeline.client.errors import InvalidUrlError
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.clients import Relay, relaying
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, new_space

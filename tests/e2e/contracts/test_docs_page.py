@@ -12,8 +12,8 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import ACCESS, AccessControl
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.server.routes import routes
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from support.browser import Seen, show_only
 from support.fakes.stores import FakeSessions
 from support.servers.processes import Fleet

@@ -19,8 +19,8 @@ from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import key_line, make_key
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.client import Client, Detection, StatusDocument
-from photo_pipeline.domain.messages import OutcomeEvent
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.domain.messages.bodies import OutcomeEvent
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.node import node
 from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet, new_space

@@ -11,20 +11,20 @@ import aio_pika
 import pytest
 from aio_pika.abc import AbstractIncomingMessage
 
-from photo_pipeline.broker.deliveries import Delivery
-from photo_pipeline.broker.dry_run import ask_worker
-from photo_pipeline.broker.publisher import Publisher, open_publisher
-from photo_pipeline.broker.search_client import open_search_client
-from photo_pipeline.broker.topology import Names, Topology, build_topology
-from photo_pipeline.domain.messages import DryRunMessage, OutcomeEvent, WorkMessage
+from photo_pipeline.domain.messages.bodies import DryRunMessage, OutcomeEvent, WorkMessage
+from photo_pipeline.domain.messages.search import SearchRequest
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.search.messages import SearchRequest
-from photo_pipeline.domain.trace_context import Trace
+from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, SearchUnavailableError
-from photo_pipeline.metrics import Metrics
-from photo_pipeline.settings import Settings
-from photo_pipeline.worker.events.failures import EventFailures
-from photo_pipeline.worker.events.subscriber import SubscriberConsumer
+from photo_pipeline.pipeline.broker.deliveries import Delivery
+from photo_pipeline.pipeline.broker.dry_run import ask_worker
+from photo_pipeline.pipeline.broker.publisher import Publisher, open_publisher
+from photo_pipeline.pipeline.broker.search_client import open_search_client
+from photo_pipeline.pipeline.broker.topology import Names, Topology, build_topology
+from photo_pipeline.pipeline.worker.events.failures import EventFailures
+from photo_pipeline.pipeline.worker.events.subscriber import SubscriberConsumer
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.settings import Settings
 from support.message_contract import Contract, capturing
 from support.paths import SAMPLES
 from support.pipeline import TRACE

@@ -75,7 +75,7 @@ class TestConfigured:
     @pytest.mark.asyncio
     async def test_async_and_isolated(self, photo_pipeline, receiver):
         client = Client(**SEEN)
-        assert (await client.search()).items == photo_pipeline.webhooks == []
+        assert (await client.search()).items == photo_pipeline.pipeline.webhooks == []
         assert (await client.call("GET", "presets"))["max_upload_bytes"] == 900_000
         with pytest.raises(RefusedError, match="upload"):
             await Client(photo_pipeline.url, photo_pipeline.keys["reader"]).upload(b"x")
@@ -158,7 +158,7 @@ async def test_fixture_serves_photos_while_the_hub_refuses_the_nsfw_model(tmp_pa
 def test_missing_rabbitmq_is_named_without_a_traceback(tmp_path: Path) -> None:
     tests = (
         "import dataclasses, sys\n"
-        "from photo_pipeline.tools.embedded import servers\n"
+        "from photo_pipeline.embedded import servers\n"
         "servers.RABBITMQ = dataclasses.replace(servers.RABBITMQ, find_on_system=lambda: None)\n"
         "sys.modules['rattler'] = None\n"
         "def test_it(photo_pipeline): pass\n"

@@ -9,7 +9,7 @@ import aiohttp
 import pytest
 from yarl import URL
 
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.owners import KEYS, OPERATOR, Caller
 from support.paths import SAMPLES
 from support.servers.ports import own_ports

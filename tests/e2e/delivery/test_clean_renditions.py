@@ -10,7 +10,7 @@ from PIL import Image
 from playwright.async_api import Browser, Page, expect
 from yarl import URL
 
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.browser import watch, website
 from support.owners import KEYS, OPERATOR, Caller
 from support.servers.ports import own_ports

@@ -18,8 +18,8 @@ from pymongo import MongoClient
 from yarl import URL
 
 from photo_pipeline.domain.photo import new_photo_id
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.imaging.containers.jpeg_segments import EOI
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.pictures import save

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from PIL import ExifTags, Image, ImageChops, ImageStat
 
-from photo_pipeline.urls.signed_urls import Signer
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from support.paths import SAMPLES
 from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
 from support.sizes import fetch_size

@@ -8,7 +8,7 @@ from playwright.async_api import Page
 from pytest_aiohttp import AiohttpServer
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.settings.s3_url import S3Url
+from photo_pipeline.runtime.settings.s3_url import S3Url
 from photo_pipeline.storage.s3.signature import S3Links
 from support.api import api_over
 from support.browser import website

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
-from photo_pipeline.domain.pictures.on_demand import WIDTHS
+from photo_pipeline.domain.rules.sizes.on_demand import WIDTHS
 from photo_pipeline.storage.blobs import is_size
 from photo_pipeline.storage.sizes import BUDGET_FACTOR, MIN_BUDGET_BYTES
 from support.paths import SAMPLES

@@ -13,11 +13,11 @@ from typing import Any
 import aiohttp
 import pytest
 
-from photo_pipeline.settings import read_settings
-from photo_pipeline.tools.check import storages
-from photo_pipeline.tools.check.finding import Severity
-from photo_pipeline.tools.check.storages import check_archive
-from photo_pipeline.urls.signed_urls import without_signatures
+from photo_pipeline.runtime.finding import Severity
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.runtime.urls.signed_urls import without_signatures
+from photo_pipeline.site.check import storages
+from photo_pipeline.site.check.storages import check_archive
 from support.archived import stored
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES

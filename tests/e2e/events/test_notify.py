@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.messages.bodies import OutcomeEvent
+from photo_pipeline.pipeline.webhooks.receiver import MAX_CALLS
 from photo_pipeline.roles.subscribers import DISTRIBUTION_PREFETCH
-from photo_pipeline.settings import read_settings
-from photo_pipeline.tools.check.finding import Severity
-from photo_pipeline.tools.check.subscribers import check_missing_setting
-from photo_pipeline.webhooks.receiver import MAX_CALLS
+from photo_pipeline.runtime.finding import Severity
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.site.check.subscribers import check_missing_setting
 from support.outcome_watcher import Watcher, watching_outcomes
 from support.paths import ROOT, SAMPLES
 from support.pipeline import TRACE, make_outcome

@@ -10,9 +10,9 @@ import aio_pika
 import psutil
 from playwright.async_api import Page
 
-from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.messages import StatusEvent
+from photo_pipeline.domain.messages.bodies import StatusEvent
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.pipeline.broker.topology import Names
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, Space
 from support.waiting import until

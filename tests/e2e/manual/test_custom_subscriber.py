@@ -13,7 +13,7 @@ from pathlib import Path
 import aio_pika
 from aio_pika.exceptions import ChannelClosed
 
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.outcome_watcher import watching_outcomes
 from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet, Space

@@ -14,7 +14,7 @@ from PIL import ExifTags, Image
 from playwright.async_api import Page, Route, expect
 
 from photo_pipeline.client import Client, RefusedError
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.browser import route_once
 from support.exports import takeout_json, write_files
 from support.guides import UNDERSTANDING, Reader, reading, reading_guides

@@ -14,8 +14,8 @@ import pytest
 from playwright.async_api import Browser, Page, Route, expect
 
 from photo_pipeline.client import Client, RefusedError
-from photo_pipeline.tools.embedded.launch import die_with_parent
-from photo_pipeline.tools.embedded.ports import is_free
+from photo_pipeline.embedded.launch import die_with_parent
+from photo_pipeline.embedded.ports import is_free
 from support.browser import watch
 from support.paths import ROOT, SAMPLES
 from support.servers.ports import own_ports

@@ -8,7 +8,7 @@ from typing import Any
 import bson
 import pytest
 
-from photo_pipeline.domain.messages import OutcomeEvent
+from photo_pipeline.domain.messages.bodies import OutcomeEvent
 from support.backups import Library
 from support.sites import Site, new_owner, running_site  # noqa: F401
 from support.waiting import until

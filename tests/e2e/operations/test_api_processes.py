@@ -14,9 +14,9 @@ import psutil
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from photo_pipeline.embedded.ports import is_free
 from photo_pipeline.roles import api_processes, run_roles
-from photo_pipeline.settings import read_settings
-from photo_pipeline.tools.embedded.ports import is_free
+from photo_pipeline.runtime.settings import read_settings
 from support.paths import SAMPLES
 from support.servers.ports import own_ports
 from support.servers.processes import Fleet, RoleProcess, Space

@@ -15,10 +15,10 @@ from pathlib import Path
 import psutil
 import pytest
 
+from photo_pipeline.backup import daily
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.tools.backup import daily
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
+from photo_pipeline.runtime.lifecycle import run_in_background
 from support.backups import ROLES, Library
 from support.manual import blocks, page
 from support.owners import OPERATOR, Caller, http_session

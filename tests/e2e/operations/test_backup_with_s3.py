@@ -16,11 +16,11 @@ import obstore
 import pytest
 from PIL import ExifTags, Image
 
+from photo_pipeline.backup.repository import check_repository
+from photo_pipeline.embedded.seaweedfs import BUCKET
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.errors import BackupError
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.tools.backup.repository import check_repository
-from photo_pipeline.tools.embedded.seaweedfs import BUCKET
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.runtime.lifecycle import run_in_background
 from support.backups import PRESETS, ROLES, Library
 from support.deployment.site import RESTORE_DATA, RESTORE_SITE
 from support.owners import OPERATOR, Caller, http_session

@@ -16,11 +16,11 @@ from urllib.parse import quote
 import pytest
 
 from photo_pipeline.api.streaming.all_photos import RESUME_OVERLAP
-from photo_pipeline.jobs import runner
+from photo_pipeline.embedded.servers import EmbeddedServers
+from photo_pipeline.pipeline import purging
+from photo_pipeline.reconcile.jobs import runner
 from photo_pipeline.storage.blobs import TAKEDOWNS, shard_of
 from photo_pipeline.storage.mongo.client import Collection, Database, open_database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
-from photo_pipeline.workflows import purging
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.purge_api import PurgeApi, purge_api

@@ -14,7 +14,7 @@ from uuid import uuid4
 import pytest
 
 from photo_pipeline.cli import site_steps
-from photo_pipeline.tools.init import write_site
+from photo_pipeline.site.init import write_site
 from support.backups import ROLES, Library
 from support.deployment.installation import MANUAL, Installation
 from support.deployment.manifests import IMAGE

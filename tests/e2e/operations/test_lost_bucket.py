@@ -14,9 +14,9 @@ from uuid import uuid4
 import obstore
 import pytest
 
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.embedded.servers import EmbeddedServers
+from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.storage.blobs import photo_prefixes
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import NO_MIN_AGE, ROLES, Library
 from support.owners import OPERATOR, Caller, http_session
 from support.servers.processes import Fleet

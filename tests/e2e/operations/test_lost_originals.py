@@ -13,8 +13,8 @@ from uuid import uuid4
 import obstore
 import pytest
 
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
+from photo_pipeline.runtime.lifecycle import run_in_background
 from support.backups import ROLES, Library
 from support.owners import OPERATOR, Caller, http_session
 from support.servers.processes import Fleet

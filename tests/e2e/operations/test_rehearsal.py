@@ -8,8 +8,8 @@ from uuid import uuid4
 
 import pytest
 
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.mongo.client import open_database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import ROLES, Library
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.servers.processes import Fleet

@@ -14,10 +14,10 @@ import psutil
 import pytest
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.metrics import Metrics
 from photo_pipeline.reconcile import orphaned_files
-from photo_pipeline.running.cache_folder import cache_folder
-from photo_pipeline.settings.s3_url import S3Url
+from photo_pipeline.runtime.cache_folder import cache_folder
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.settings.s3_url import S3Url
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.inventory import aged_pages

@@ -14,8 +14,8 @@ import obstore
 import pytest
 
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.mongo.client import open_database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.backups import ROLES, Library
 from support.owners import OPERATOR, Caller, http_session
 from support.pictures import gaussian_noise, save

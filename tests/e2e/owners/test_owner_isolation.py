@@ -15,7 +15,7 @@ import pytest
 from PIL import Image
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, new_space

@@ -8,7 +8,7 @@ from typing import Any
 
 from PIL import Image, ImageStat
 
-from photo_pipeline.urls.signed_urls import Signer
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from support import noto
 from support.pictures import save
 from support.servers.commands import NO_UNDERSTANDING, run_command

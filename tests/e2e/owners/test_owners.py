@@ -20,9 +20,9 @@ from yarl import URL
 from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import key_line
 from photo_pipeline.api.access.caller import Scope
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.api import PHOTO
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.servers.commands import Ended, run_command

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from photo_pipeline.client import Client
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.servers.processes import Fleet, RoleProcess, new_space
 
 ROLES = "api,resize,watermark,detect,reconcile"

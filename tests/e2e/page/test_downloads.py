@@ -4,7 +4,7 @@ from zipfile import ZipFile
 
 from playwright.async_api import Browser, expect
 
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from support.browser import watch
 from support.gallery import gallery
 

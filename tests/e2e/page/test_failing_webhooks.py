@@ -6,7 +6,7 @@ import pytest
 from aiohttp import web
 from playwright.async_api import Page, expect
 
-from photo_pipeline.webhooks.receiver import MAX_FAILURES
+from photo_pipeline.pipeline.webhooks.receiver import MAX_FAILURES
 from support.browser import DEADLINE_MS
 from support.outcome_watcher import watching_outcomes
 from support.owners import Caller

@@ -10,8 +10,8 @@ from pathlib import Path
 from playwright.async_api import Page, Route, WebSocketRoute, expect
 
 from photo_pipeline.domain.photo import StageSlot
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.status import PhotoStatus, StageStatus
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.status import PhotoStatus, StageStatus
 from support.browser import DEADLINE_MS, Seen, drop
 from support.gallery import gallery
 from support.labelled_photos import ALT_TEXT, label

@@ -11,8 +11,8 @@ import pytest
 from PIL import Image
 from playwright.async_api import Browser, Page, expect
 
-from photo_pipeline.domain.moderation import Gate, Moderation
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.values.moderation import Gate, Moderation
 from support.broken_resize import break_resize
 from support.browser import DEADLINE_MS, Seen, noon_zone, watch
 from support.operations import operations

@@ -10,11 +10,11 @@ import pytest
 from PIL import Image
 from playwright.async_api import Browser, Page, Route, expect
 
-from photo_pipeline.domain.changes import photo_edited
 from photo_pipeline.domain.photo import Photo, StageSlot, utc_now
-from photo_pipeline.domain.runs.job import JobState
-from photo_pipeline.domain.status import StageStatus
-from photo_pipeline.domain.texts.camera import Camera
+from photo_pipeline.domain.rules.changes import photo_edited
+from photo_pipeline.domain.rules.runs.job import JobState
+from photo_pipeline.domain.values.status import StageStatus
+from photo_pipeline.domain.values.texts.camera import Camera
 from support.browser import pinch, swipe, violations, watch
 from support.gallery import Gallery, gallery
 from support.pictures import save

@@ -13,7 +13,7 @@ from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import key_line
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.client import Client
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.browser import DEADLINE_MS, Seen, drop, sign_out, violations
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES

@@ -13,7 +13,7 @@ from aiohttp.test_utils import TestServer
 from playwright.async_api import Browser, Locator, Page, Route, WebSocketRoute, expect
 
 from photo_pipeline.domain.photo import Photo, first_id
-from photo_pipeline.domain.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import SearchTerms
 from support.api import api_over
 from support.browser import swipe, violations, watch
 from support.gallery import example_photo

@@ -10,8 +10,8 @@ from playwright.async_api import Browser, Page, Route, WebSocketRoute, expect
 
 from photo_pipeline.domain.photo import PhotoError, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_KEYWORDS
-from photo_pipeline.domain.runs.job import JobState
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.runs.job import JobState
+from photo_pipeline.domain.values.status import PhotoStatus
 from support.browser import watch
 from support.gallery import gallery, photo_id
 from support.waiting import until

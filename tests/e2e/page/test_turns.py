@@ -3,8 +3,8 @@
 from playwright.async_api import Page, expect
 
 from photo_pipeline.domain.photo import StageSlot
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.status import PhotoStatus
 from support.gallery import gallery
 
 DEFERRED = {

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Locator, Page, expect
 
-from photo_pipeline.domain.runs.job import JobState
+from photo_pipeline.domain.rules.runs.job import JobState
 from support.browser import DEADLINE_MS, Seen, drop, violations
 from support.gallery import gallery
 from support.owners import KEYS, OPERATOR, Caller, http_session

@@ -7,7 +7,7 @@ from uuid import uuid4
 import obstore
 import pytest
 
-from photo_pipeline.settings import MIB
+from photo_pipeline.runtime.settings import MIB
 from support.paths import SAMPLES
 from support.servers.processes import Fleet
 from support.servers.quick_presets import space_with_quick_presets  # noqa: F401

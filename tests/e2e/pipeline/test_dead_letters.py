@@ -133,7 +133,7 @@ async def _check_case_files(
     assert file["message"]["body"]["photo_id"] == document["id"]
     assert file["error"]["message"] == document["error"]["message"]
     assert "ZeroDivisionError" in file["error"]["traceback"]
-    assert file["error"]["frames"][0] == "stages.resize.transform"
+    assert file["error"]["frames"][0] == "pipeline.stages.resize.transform"
     facts = ("status", "filename", "uploaded_by", "content_type", "bytes", "width", "height")
     assert file["photo"] == {name: document[name] for name in (*facts, "sha256")}
 

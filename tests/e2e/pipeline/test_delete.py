@@ -8,7 +8,7 @@ from typing import Any
 import aiohttp
 import psutil
 
-from photo_pipeline.domain.pipeline import SUBSCRIBERS
+from photo_pipeline.domain.values.pipeline import SUBSCRIBERS
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.processes import DEBUG, NO_TRASH, Fleet, RoleProcess, Space

@@ -8,8 +8,8 @@ import aio_pika
 import pytest
 from aio_pika.abc import AbstractIncomingMessage
 
-from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.pipeline.broker.topology import Names
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, Space

@@ -10,7 +10,7 @@ from typing import Any
 
 from PIL import ExifTags, Image
 
-from photo_pipeline.domain.pipeline import SUBSCRIBERS
+from photo_pipeline.domain.values.pipeline import SUBSCRIBERS
 from support.logs import unexpected_warnings
 from support.outcome_watcher import watching_outcomes
 from support.paths import ROOT, SAMPLES
@@ -146,7 +146,7 @@ async def test_a_port_in_use_ends_the_process_with_its_reason(fleet: Fleet) -> N
 TINY_STAGE = '''
 """Count the bytes: the smallest stage there can be."""
 
-from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage
+from photo_pipeline.domain.values.stage import ORIGINAL, Output, Parameters, Stage
 
 
 class Nothing(Parameters):

@@ -31,7 +31,7 @@ import sys
 
 if "--stage=resize" in sys.orig_argv:
     import dataclasses, os, time
-    from photo_pipeline.stages import resize
+    from photo_pipeline.pipeline.stages import resize
 
     transform = resize.STAGE.transform
 

@@ -6,8 +6,8 @@ from typing import Any
 
 import aio_pika
 
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.mongo.client import Database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.paths import SAMPLES
 from support.readiness import ReadinessReport, until_readiness
 from support.servers.processes import DEBUG, Fleet, RoleProcess, Space

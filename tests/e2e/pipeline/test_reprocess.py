@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.api.endpoints.photos.reprocessing import REPROCESS_BODY_BYTES
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, Space, new_space

@@ -13,7 +13,7 @@ from support.waiting import until
 
 HANG_IN_SANDBOX = """
 import signal, sys
-if "photo_pipeline.worker.sandbox.child" in sys.orig_argv:
+if "photo_pipeline.pipeline.worker.sandbox.child" in sys.orig_argv:
     signal.pause()
 """
 

@@ -4,7 +4,7 @@ import asyncio
 from collections import Counter
 from collections.abc import AsyncIterator
 
-from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.values.pipeline import PIPELINE
 from support.outcome_watcher import watching_outcomes
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, Space

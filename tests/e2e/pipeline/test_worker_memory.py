@@ -9,7 +9,7 @@ import numpy as np
 import psutil
 import pytest
 
-from photo_pipeline.domain.pipeline import PIPELINE
+from photo_pipeline.domain.values.pipeline import PIPELINE
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess
 from support.waiting import until

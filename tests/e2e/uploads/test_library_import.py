@@ -14,8 +14,8 @@ import obstore
 import pytest
 from PIL import Image
 
+from photo_pipeline.cli.submit.sources.files import PhotoFiles
 from photo_pipeline.client import Client
-from photo_pipeline.tools.submit.sources.files import PhotoFiles
 from support.exports import RIGHTS, TAKEN, takeout_json, write_files
 from support.servers.commands import run_command
 from support.servers.processes import Fleet

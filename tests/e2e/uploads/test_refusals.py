@@ -15,7 +15,7 @@ import pytest
 from motor.motor_asyncio import AsyncIOMotorClient
 from PIL import Image
 
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.owners import KEYS, OPERATOR
 from support.paths import SAMPLES
 from support.readiness import until_readiness

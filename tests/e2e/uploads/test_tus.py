@@ -17,8 +17,8 @@ from photo_pipeline.api.access.api_keys.keys import key_line
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.uploading.appending import MIN_PART_BYTES
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.mongo.client import Database, open_database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.servers.processes import Fleet, Space, new_space
 from support.tus import BYTES, CAT, TusClient, metadata, padded_photo

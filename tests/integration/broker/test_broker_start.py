@@ -9,14 +9,14 @@ import pytest
 from aio_pika.abc import AbstractChannel
 from structlog.testing import capture_logs
 
-from photo_pipeline.broker import connection
-from photo_pipeline.broker.connection import Link, open_link
-from photo_pipeline.broker.topology import Topology
 from photo_pipeline.errors import BrokerUnavailableError
+from photo_pipeline.pipeline.broker import connection
+from photo_pipeline.pipeline.broker.connection import Link, open_link
+from photo_pipeline.pipeline.broker.topology import Topology
 from photo_pipeline.roles import reconcile
 from photo_pipeline.roles.resources import open_resources
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.settings import Settings
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.settings import Settings
 from support.waiting import DEADLINE_S, until
 
 NOTHING = Topology((), ())

@@ -11,18 +11,18 @@ import pytest
 from aio_pika.abc import AbstractChannel
 from structlog.testing import capture_logs
 
-from photo_pipeline.broker.consumer import consuming
-from photo_pipeline.broker.dead_letter_queues import DeadLetterQueues
-from photo_pipeline.broker.deliveries import ConsumerLimits, Delivery, Settlement
-from photo_pipeline.broker.dry_run import ask_worker
-from photo_pipeline.broker.publisher import Publisher, open_publisher
-from photo_pipeline.broker.topology import Names, Topology, build_topology
-from photo_pipeline.domain.dead_letters.case_file import case_id
-from photo_pipeline.domain.messages import DryRunMessage, DryRunResponse
+from photo_pipeline.domain.messages.bodies import DryRunMessage, DryRunResponse
+from photo_pipeline.domain.messages.dead_letters.case_file import case_id
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.trace_context import Trace
+from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.errors import BrokerUnavailableError, TrialUnansweredError
-from photo_pipeline.settings import Settings
+from photo_pipeline.pipeline.broker.consumer import consuming
+from photo_pipeline.pipeline.broker.dead_letter_queues import DeadLetterQueues
+from photo_pipeline.pipeline.broker.deliveries import ConsumerLimits, Delivery, Settlement
+from photo_pipeline.pipeline.broker.dry_run import ask_worker
+from photo_pipeline.pipeline.broker.publisher import Publisher, open_publisher
+from photo_pipeline.pipeline.broker.topology import Names, Topology, build_topology
+from photo_pipeline.runtime.settings import Settings
 from support.pipeline import TRACE
 from support.waiting import until
 
@@ -122,7 +122,7 @@ async def test_a_cancelled_scan_loses_no_other_removal(dead: Dead) -> None:
 async def test_a_scan_reads_batches_to_the_end_of_the_queue(
     dead: Dead, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.broker.dead_letter_queues.BATCH_SIZE", 2)
+    monkeypatch.setattr("photo_pipeline.pipeline.broker.dead_letter_queues.BATCH_SIZE", 2)
     bodies = [f"body {number}".encode() for number in range(11)]
     ids = [await dead.bury(body) for body in bodies]
     assert await dead.queues.remove_dead_messages("first", [*ids[::2], "nothing"]) == 6

@@ -10,9 +10,9 @@ import aio_pika
 import pytest
 from aio_pika.exceptions import ChannelClosed
 
-from photo_pipeline.broker.connection import connected
+from photo_pipeline.pipeline.broker.connection import connected
 from photo_pipeline.roles import expand_roles, run_roles
-from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.runtime.settings import Settings, read_settings
 from support.servers.commands import NO_UNDERSTANDING
 from support.servers.processes import Space
 from support.waiting import until

@@ -8,18 +8,18 @@ from typing import Any
 import aio_pika
 import pytest
 
-from photo_pipeline.broker.publisher import Publisher, open_publisher
-from photo_pipeline.broker.topology import Names, build_topology
-from photo_pipeline.domain.changes import photo_done
-from photo_pipeline.domain.messages import first_message, latest_event, outcome_event
+from photo_pipeline.domain.messages.bodies import first_message, latest_event, outcome_event
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.trace_context import Trace
+from photo_pipeline.domain.rules.changes import photo_done
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.errors import BrokerUnavailableError, UnreadableImageError
-from photo_pipeline.settings import Settings, WorkSettings
-from photo_pipeline.stages import load
-from photo_pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
+from photo_pipeline.pipeline.broker.publisher import Publisher, open_publisher
+from photo_pipeline.pipeline.broker.topology import Names, build_topology
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
+from photo_pipeline.runtime.settings import Settings, WorkSettings
 from support.fakes.executor import InlineExecutor, run_one
 from support.fakes.publisher import FakePublisher
 from support.paths import SAMPLES

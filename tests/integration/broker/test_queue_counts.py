@@ -9,12 +9,12 @@ import aio_pika
 import pytest
 from aio_pika.abc import AbstractChannel, AbstractIncomingMessage
 
-from photo_pipeline.broker.connection import Link
-from photo_pipeline.broker.listener import listening
-from photo_pipeline.broker.queue_counts import QueueCount, count_messages
-from photo_pipeline.broker.topology import Names, build_topology
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.settings import Settings
+from photo_pipeline.pipeline.broker.connection import Link
+from photo_pipeline.pipeline.broker.listener import listening
+from photo_pipeline.pipeline.broker.queue_counts import QueueCount, count_messages
+from photo_pipeline.pipeline.broker.topology import Names, build_topology
+from photo_pipeline.runtime.settings import Settings
 from support.waiting import until
 
 

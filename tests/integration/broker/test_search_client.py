@@ -8,13 +8,13 @@ import pytest
 from aio_pika import Message
 from aio_pika.abc import AbstractIncomingMessage
 
-from photo_pipeline.broker import search_client
-from photo_pipeline.broker.connection import connect
-from photo_pipeline.broker.search_client import SearchClient, open_search_client
-from photo_pipeline.broker.topology import Names, build_topology
-from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
+from photo_pipeline.domain.messages.search import SearchRequest, SearchResponse
 from photo_pipeline.errors import SearchUnavailableError
-from photo_pipeline.settings import Settings
+from photo_pipeline.pipeline.broker import search_client
+from photo_pipeline.pipeline.broker.connection import connect
+from photo_pipeline.pipeline.broker.search_client import SearchClient, open_search_client
+from photo_pipeline.pipeline.broker.topology import Names, build_topology
+from photo_pipeline.runtime.settings import Settings
 
 
 @asynccontextmanager

@@ -4,9 +4,9 @@ from collections.abc import AsyncIterator
 
 import pytest
 
-from photo_pipeline.broker import connection, dead_letter_queues, queue_counts, topology
-from photo_pipeline.domain.dead_letters.case_file import case_id
-from photo_pipeline.settings import Settings
+from photo_pipeline.domain.messages.dead_letters.case_file import case_id
+from photo_pipeline.pipeline.broker import connection, dead_letter_queues, queue_counts, topology
+from photo_pipeline.runtime.settings import Settings
 from support.servers.delay import delaying
 from support.servers.rabbitmq import Broker, open_broker
 from support.waiting import DEADLINE_S

@@ -8,12 +8,12 @@ import pytest
 import structlog
 from aio_pika.abc import AbstractIncomingMessage
 
-from photo_pipeline.broker import queue_counts
-from photo_pipeline.broker.queue_counts import count_stranded
-from photo_pipeline.broker.topology import Names, build_topology, declare
 from photo_pipeline.errors import BrokerUnavailableError
+from photo_pipeline.pipeline.broker import queue_counts
+from photo_pipeline.pipeline.broker.queue_counts import count_stranded
+from photo_pipeline.pipeline.broker.topology import Names, build_topology, declare
 from photo_pipeline.reconcile.stranded_events import warn_of_stranded_events
-from photo_pipeline.settings import Settings
+from photo_pipeline.runtime.settings import Settings
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.installation.state import MongoTopologyPrefixes
 from support.waiting import until

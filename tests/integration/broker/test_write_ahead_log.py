@@ -6,9 +6,9 @@ from uuid import uuid4
 import aio_pika
 import pytest
 
-from photo_pipeline.tools.embedded.rabbitmq import RabbitMQ, start_rabbitmq
-from photo_pipeline.tools.embedded.rabbitmq_node import MAX_WAL_BYTES
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.rabbitmq import RabbitMQ, start_rabbitmq
+from photo_pipeline.embedded.rabbitmq_node import MAX_WAL_BYTES
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.servers.cluster import find_rabbitmq_4
 from support.waiting import until
 

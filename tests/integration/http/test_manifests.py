@@ -7,14 +7,14 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import TestClient
 
-from photo_pipeline.content_credentials.certificate import read_certificate
-from photo_pipeline.content_credentials.manifest import is_unchanged
-from photo_pipeline.domain.document import status_document, unsigned
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Serve
-from photo_pipeline.settings import read_settings
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import Signer
+from photo_pipeline.domain.views.document import status_document, unsigned
+from photo_pipeline.imaging.content_credentials.certificate import read_certificate
+from photo_pipeline.imaging.content_credentials.manifest import is_unchanged
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from support.api import api_over
 from support.certificates import make_certificate
 from support.pipeline import STAGES, World, make_photo

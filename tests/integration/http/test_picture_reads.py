@@ -15,8 +15,8 @@ from pymongo.server_type import SERVER_TYPE
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.pictures.on_demand import Size, negotiated_picture, sized_picture
-from photo_pipeline.domain.shares import Share
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.domain.rules.sizes.on_demand import Size, negotiated_picture, sized_picture
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.backends import open_blobs, open_picture_links
 from photo_pipeline.storage.blobs import CHUNK_BYTES, size_key

@@ -24,8 +24,8 @@ from aiohttp.abc import AbstractResolver, ResolveResult
 
 from photo_pipeline import __version__
 from photo_pipeline.errors import WebhookFailedError, WebhookRefusedError, WebhookTimeoutError
-from photo_pipeline.webhooks import sender
-from photo_pipeline.webhooks.sender import Send, open_sender
+from photo_pipeline.pipeline.webhooks import sender
+from photo_pipeline.pipeline.webhooks.sender import Send, open_sender
 from support.waiting import DEADLINE_S, until
 from support.webhook_receiver import Receiver, receiving
 

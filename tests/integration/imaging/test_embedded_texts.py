@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 from PIL import Image
 
-from photo_pipeline.domain.search.index_keys import keys_of
-from photo_pipeline.domain.stage import ORIGINAL, Subject
-from photo_pipeline.domain.texts.fields import EMBEDDED, TextLayers
+from photo_pipeline.domain.rules.index_keys import keys_of
+from photo_pipeline.domain.values.stage import ORIGINAL, Subject
+from photo_pipeline.domain.values.texts.fields import EMBEDDED, TextLayers
 from photo_pipeline.imaging.metadata.sidecar import read_sidecars
 from photo_pipeline.imaging.metadata.upload import read_upload
-from photo_pipeline.stages import resize
+from photo_pipeline.pipeline.stages import resize
 from support.labelled_photos import RESERVED, SOURCE_TYPE
 
 STOCK = [f"kind{chr(97 + n // 26)}{chr(97 + n % 26)} ancient landscape" for n in range(73)]

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import psutil
 
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.errors import BadInputError, MemoryLimitError, PhotoPipelineError
-from photo_pipeline.settings import MIB, WorkSettings
-from photo_pipeline.stages.resize import ResizeParameters
-from photo_pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
+from photo_pipeline.pipeline.stages.resize import ResizeParameters
+from photo_pipeline.pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
+from photo_pipeline.runtime.settings import MIB, WorkSettings
 from support.fakes.executor import run_one
 from support.paths import ROOT, SAMPLES
 from support.pictures import gaussian_noise, save
@@ -164,6 +164,6 @@ def children() -> list[psutil.Process]:
     for child in psutil.Process().children():
         # The servers of earlier tests are children too, and any child may end at this moment.
         with suppress(psutil.NoSuchProcess):
-            if "photo_pipeline.worker.sandbox.child" in child.cmdline():
+            if "photo_pipeline.pipeline.worker.sandbox.child" in child.cmdline():
                 found.append(child)
     return sorted(found, key=lambda child: child.pid)

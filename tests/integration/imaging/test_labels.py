@@ -11,13 +11,13 @@ from typing import Any
 import pytest
 from PIL import Image
 
-from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.rendition import RenditionParameters
-from photo_pipeline.domain.stage import ORIGINAL, Picture
-from photo_pipeline.stages.detect import DetectParameters, detect
-from photo_pipeline.stages.resize import ResizeParameters, resize
-from photo_pipeline.stages.watermark import WatermarkParameters, watermark
+from photo_pipeline.domain.values.pictures.formats import FORMATS
+from photo_pipeline.domain.values.stage import ORIGINAL, Picture
+from photo_pipeline.pipeline.stages.detect import DetectParameters, detect
+from photo_pipeline.pipeline.stages.resize import ResizeParameters, resize
+from photo_pipeline.pipeline.stages.watermark import WatermarkParameters, watermark
 from support.exiftool import seen_in_each
 from support.labelled_photos import ALT_TEXT, RESERVED, SECRETS, SOURCE_TYPE, label
 from support.metadata_samples import seen

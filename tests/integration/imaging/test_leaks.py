@@ -10,13 +10,13 @@ from typing import Any
 import pytest
 from PIL import Image, ImageDraw
 
-from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.stage import ORIGINAL, Picture
+from photo_pipeline.domain.values.pictures.formats import FORMATS
+from photo_pipeline.domain.values.stage import ORIGINAL, Picture
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata, save_options
-from photo_pipeline.stages.resize import ResizeParameters, resize
-from photo_pipeline.stages.watermark import WatermarkParameters, watermark
+from photo_pipeline.pipeline.stages.resize import ResizeParameters, resize
+from photo_pipeline.pipeline.stages.watermark import WatermarkParameters, watermark
 from support.exiftool import seen_in_each
 from support.metadata_samples import COPYRIGHT, CREATOR, SECRETS, STATEMENT, TERMS, plant, seen
 

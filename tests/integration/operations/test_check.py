@@ -12,7 +12,7 @@ from typing import Any
 import aio_pika
 import pytest
 
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.servers.commands import run_command
 from support.servers.processes import Space
 from support.waiting import DEADLINE_S

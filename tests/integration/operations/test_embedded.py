@@ -25,9 +25,9 @@ from motor.motor_asyncio import AsyncIOMotorClient
 from pymongo.errors import OperationFailure
 
 import photo_pipeline
+from photo_pipeline.embedded import mongod, ports, process, rabbitmq, rabbitmq_node
+from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers
 from photo_pipeline.errors import EmbeddedServerError
-from photo_pipeline.tools.embedded import mongod, ports, process, rabbitmq, rabbitmq_node
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 from support.waiting import DEADLINE_S, until
 
 PYTHONPATH = f"{Path(photo_pipeline.__file__).parents[1]}:{sysconfig.get_path('purelib')}"
@@ -37,7 +37,7 @@ QUEUE = "kept"
 # Runs the servers until standard input ends, and prints their pids and URLs.
 HOLDER = """
 import asyncio, json, pathlib, sys
-from photo_pipeline.tools.embedded.servers import embedded_servers
+from photo_pipeline.embedded.servers import embedded_servers
 
 async def main():
     async with embedded_servers(pathlib.Path(sys.argv[1])) as servers:
@@ -596,7 +596,7 @@ async def python_of(uid: int) -> list[str]:
     become = ["setpriv", f"--reuid={uid}", f"--regid={uid}", "--clear-groups", "--"]
     for interpreter in (sys.executable, "/usr/bin/python3"):
         check = await asyncio.create_subprocess_exec(
-            *(*become, interpreter, "-c", "import photo_pipeline.tools.embedded.servers"),
+            *(*become, interpreter, "-c", "import photo_pipeline.embedded.servers"),
             env={**os.environ, "PYTHONPATH": PYTHONPATH},
             stderr=DEVNULL,
         )

@@ -5,9 +5,9 @@ from base64 import b64encode
 import pytest
 
 from photo_pipeline.domain.photo import StageSlot, utc_now
-from photo_pipeline.domain.pictures.personal_watermark import logo_digest
-from photo_pipeline.domain.removal.trash import new_trash, photo_trashed
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.removal.trash import new_trash, photo_trashed
+from photo_pipeline.domain.values.pictures.personal_watermark import logo_digest
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners

@@ -5,10 +5,10 @@ from datetime import timedelta
 
 import pytest
 
-from photo_pipeline.metrics import Metrics
 from photo_pipeline.roles import health_reports as reporting
-from photo_pipeline.running.health.checks import FailedCheck, Health
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.runtime.health.checks import FailedCheck, Health
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.installation import health_reports
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
@@ -35,7 +35,7 @@ async def test_only_repeated_failures_are_reported(
 ) -> None:
     monkeypatch.setattr(reporting, "INTERVAL_S", 0)
     monkeypatch.setattr(reporting, "CONFIRM_INTERVAL_S", 0)
-    monkeypatch.setattr("photo_pipeline.running.health.checks.CHECK_TIMEOUT_S", 60)
+    monkeypatch.setattr("photo_pipeline.runtime.health.checks.CHECK_TIMEOUT_S", 60)
     monkeypatch.setattr(health_reports, "READINESS_S", 60)
     reports = MongoHealthReports(database)
     rounds: asyncio.Queue[asyncio.Future[bool]] = asyncio.Queue()

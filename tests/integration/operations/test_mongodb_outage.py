@@ -3,9 +3,9 @@
 import pytest
 from yarl import URL
 
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import check, open_database
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 
 HOUR_MS = 3_600_000
 

@@ -4,8 +4,8 @@ import unicodedata
 
 import pytest
 
-from photo_pipeline.domain.search.folding import fold
-from photo_pipeline.domain.search.name_patterns import MAX_QUERY_LENGTH
+from photo_pipeline.domain.values.search.folding import fold
+from photo_pipeline.domain.values.search.name_patterns import MAX_QUERY_LENGTH
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 

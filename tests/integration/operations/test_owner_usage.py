@@ -5,8 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from photo_pipeline.domain.owners import Usage, usage_changes
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.values.owners import Usage, usage_changes
 from photo_pipeline.errors import BlobUnavailableError, QuotaExceededError, StoreUnavailableError
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.owners import usage as owner_usage

@@ -14,18 +14,18 @@ import psutil
 import pytest
 from PIL import Image, ImageOps
 
-from photo_pipeline.content_credentials.certificate import read_certificate
+from photo_pipeline.backup.verify.run import _photo_check
 from photo_pipeline.detectors.models import chosen
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.imaging.content_credentials.certificate import read_certificate
 from photo_pipeline.imaging.metadata.file_metadata import save_options
-from photo_pipeline.settings import Settings, WorkSettings
+from photo_pipeline.runtime.settings import Settings, WorkSettings
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.tools.verify.run import _photo_check
 from support import stored_photos
 from support.certificates import make_certificate
 from support.classifiers import colour_classifier, write_files

@@ -9,12 +9,12 @@ from datetime import timedelta
 import pytest
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Selection
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import Signer
 from support.pipeline import make_photo
 
 PHOTOS = 300

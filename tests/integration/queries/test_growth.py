@@ -16,17 +16,19 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain import changes
-from photo_pipeline.domain.moderation import Verdict
-from photo_pipeline.domain.owners import usage_changes
 from photo_pipeline.domain.photo import Photo, first_id, utc_now
-from photo_pipeline.domain.reports import ReviewCause
-from photo_pipeline.domain.runs.replacing import refusal
-from photo_pipeline.domain.search.index_keys import folder_key, preset_key
-from photo_pipeline.domain.search.taken_order import TakenKey
-from photo_pipeline.domain.search.terms import BANDS
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus, StageStatus
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.rules.index_keys import folder_key, preset_key
+from photo_pipeline.domain.rules.reports import ReviewCause
+from photo_pipeline.domain.rules.runs.replacing import refusal
+from photo_pipeline.domain.values.moderation import Verdict
+from photo_pipeline.domain.values.owners import usage_changes
+from photo_pipeline.domain.values.search.taken_order import TakenKey
+from photo_pipeline.domain.values.search.terms import BANDS
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus, StageStatus
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.errors import QuotaExceededError
+from photo_pipeline.runtime.urls.public_url import UNKNOWN
 from photo_pipeline.storage.inventory import recorded_files
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database, open_database
@@ -35,8 +37,6 @@ from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.queries.photo_counts import MongoPhotoCounts
 from photo_pipeline.storage.mongo.queries.photo_selection import KEYS_PER_READ
 from photo_pipeline.storage.photos import DecisionSelection, Selection
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
-from photo_pipeline.urls.public_url import UNKNOWN
 from support.many_photos import SCANNED, fill
 from support.pipeline import make_photo
 from support.servers.processes import new_space

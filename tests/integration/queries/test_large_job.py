@@ -14,13 +14,19 @@ import pytest
 from pymongo import WriteConcern
 
 from photo_pipeline.domain.photo import first_id, utc_now
-from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, JobState, PhotoResult, StoredJob
-from photo_pipeline.domain.runs.reprocessing import RerunPlan
-from photo_pipeline.domain.search.index_keys import preset_key
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.jobs.actions import DONE
-from photo_pipeline.jobs.runner import JobRunner
-from photo_pipeline.jobs.throttle import MAX_ACTIVE
+from photo_pipeline.domain.rules.index_keys import preset_key
+from photo_pipeline.domain.rules.runs.job import (
+    ActivePhoto,
+    JobAction,
+    JobState,
+    PhotoResult,
+    StoredJob,
+)
+from photo_pipeline.domain.rules.runs.reprocessing import RerunPlan
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.reconcile.jobs.actions import DONE
+from photo_pipeline.reconcile.jobs.runner import JobRunner
+from photo_pipeline.reconcile.jobs.throttle import MAX_ACTIVE
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.photo_changes import short_sort_key

@@ -17,7 +17,8 @@ from pymongo import UpdateOne
 from photo_pipeline.api.endpoints.photos import days, listing
 from photo_pipeline.api.services.search import ordered_pages
 from photo_pipeline.domain.photo import Photo, created_at, first_id
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
@@ -27,7 +28,6 @@ from photo_pipeline.storage.mongo.queries import horizon, library, near_hashes, 
 from photo_pipeline.storage.mongo.queries.photo_indexes import SHORT_SORT_KEY
 from photo_pipeline.storage.owner_views.photos import OwnerPhotos
 from photo_pipeline.storage.photos import Selection
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support import many_photos
 from support.api import Client
 from support.servers.processes import new_space

@@ -4,11 +4,11 @@ from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 from typing import Any
 
-from photo_pipeline.domain import changes
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo, StageError, first_id, new_photo_id, utc_now
-from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus, StageStatus
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.rules.runs.reprocessing import rerun
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus, StageStatus
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Ended, Photos, Selection

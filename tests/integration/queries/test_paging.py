@@ -8,8 +8,8 @@ import pytest
 from pymongo import ASCENDING, DESCENDING, ReadPreference
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.search.index_keys import preset_key
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.rules.index_keys import preset_key
+from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.queries.paging import read_pages

@@ -6,11 +6,11 @@ from typing import Any
 import pymongo
 import pytest
 
-from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, utc_now
-from photo_pipeline.domain.provenance import make_origin
-from photo_pipeline.domain.search.terms import MAX_DUPLICATE_DISTANCE, SearchTerms
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.values.provenance import make_origin
+from photo_pipeline.domain.values.search.terms import MAX_DUPLICATE_DISTANCE, SearchTerms
+from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Photos, Selection

@@ -12,19 +12,19 @@ import pytest
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.search.photo_choice import choose_ids, choose_photos
 from photo_pipeline.domain.photo import RESIZE, Photo
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset, make_presets
-from photo_pipeline.domain.search.index_keys import KEYS_VERSION, SOURCES, folder_key, metadata_key
-from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.rules.index_keys import KEYS_VERSION, SOURCES, folder_key, metadata_key
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.status import NOT_DELETED
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.migrations.search_keys import reindex_task
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 from photo_pipeline.storage.photos import Selection
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
 from support.pipeline import STAGES, make_photo
 from support.servers.processes import new_space
 

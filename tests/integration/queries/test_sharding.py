@@ -10,7 +10,9 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.services.pictures.served_photos import ServedPhotos
-from photo_pipeline.domain.shares import Share
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.embedded.mongod import find_mongod
+from photo_pipeline.embedded.ports import LOOPBACK, free_ports
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.mongo.access.credentials import MongoShares
@@ -18,8 +20,6 @@ from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.picture_records import MongoPictureRecords
 from photo_pipeline.storage.mongo.queries import horizon
-from photo_pipeline.tools.embedded.mongod import find_mongod
-from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
 from support import many_photos
 from support.pipeline import make_photo
 from support.servers.cluster import embedded_replica_set

@@ -8,13 +8,13 @@ import pytest
 from bson import json_util
 
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.views.summary import Listed, summary
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Selection
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import Signer
 from released.archives import stored_by
 from released.releases import RELEASES
 from support.pipeline import make_photo

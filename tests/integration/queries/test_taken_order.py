@@ -5,11 +5,11 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.search.taken_order import TakenKey
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.values.search.taken_order import TakenKey
+from photo_pipeline.domain.values.status import NOT_DELETED
+from photo_pipeline.runtime.urls.public_url import UNKNOWN
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Photos, Selection
-from photo_pipeline.urls.public_url import UNKNOWN
 from support.pipeline import make_photo
 
 TIMES = (

@@ -7,19 +7,19 @@ from typing import Any
 import pytest
 from bson import json_util
 
-from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, first_id, new_photo_id, utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.search.index_keys import (
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.rules.index_keys import (
     KEYS_VERSION,
     SOURCES,
     folder_key,
     metadata_key,
     preset_key,
 )
-from photo_pipeline.domain.search.words import split_words
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.rules.runs.reprocessing import rerun
+from photo_pipeline.domain.values.search.words import split_words
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.queries.photo_selection import MAX_LABELS

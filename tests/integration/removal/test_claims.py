@@ -5,20 +5,20 @@ from functools import partial
 
 import pytest
 
-from photo_pipeline.domain.actor import Actor
-from photo_pipeline.domain.claims import KEY, OWNER
+from photo_pipeline.backup.recovery.run import recover
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.privacy import Privacy, hiding_claims
-from photo_pipeline.domain.removal.deletion_claims import deletion_claims
-from photo_pipeline.domain.removal.trash import new_trash
-from photo_pipeline.domain.runs.job import ActivePhoto, JobAction, JobState, StoredJob
-from photo_pipeline.domain.runs.reprocessing import RerunPlan
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.jobs.claims import delete_photos, restore_photos, set_private
+from photo_pipeline.domain.rules.privacy import Privacy, hiding_claims
+from photo_pipeline.domain.rules.removal.deletion_claims import deletion_claims
+from photo_pipeline.domain.rules.removal.trash import new_trash
+from photo_pipeline.domain.rules.runs.job import ActivePhoto, JobAction, JobState, StoredJob
+from photo_pipeline.domain.rules.runs.reprocessing import RerunPlan
+from photo_pipeline.domain.values.actor import Actor
+from photo_pipeline.domain.values.claims import KEY, OWNER
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.pipeline.outbox import Outbox
+from photo_pipeline.reconcile.jobs.claims import delete_photos, restore_photos, set_private
+from photo_pipeline.storage.operations.takedowns import record_takedowns_of
 from photo_pipeline.storage.photos import Selection, mark_deleted
-from photo_pipeline.tools.recovery.run import recover
-from photo_pipeline.workflows.outbox import Outbox
-from photo_pipeline.workflows.takedowns import record_takedowns_of
 from support.pipeline import World
 from support.restorable_library import Library, stored_library  # noqa: F401
 

@@ -9,13 +9,13 @@ from unittest.mock import AsyncMock
 import pytest
 
 from photo_pipeline.api.services.erasure import start_owner_erasure
-from photo_pipeline.domain.actor import NOBODY
-from photo_pipeline.domain.changes import photo_edited
-from photo_pipeline.domain.owners import upload_of
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, JobAction, JobState, StoredJob
-from photo_pipeline.jobs.erasure import NO_ARCHIVE_ROLE, Erase, erase_from_archive
-from photo_pipeline.jobs.runner import JobRunner
+from photo_pipeline.domain.rules.changes import photo_edited
+from photo_pipeline.domain.rules.runs.job import FAILED_IN_A_ROW, JobAction, JobState, StoredJob
+from photo_pipeline.domain.values.actor import NOBODY
+from photo_pipeline.domain.values.owners import upload_of
+from photo_pipeline.reconcile.jobs.erasure import NO_ARCHIVE_ROLE, Erase, erase_from_archive
+from photo_pipeline.reconcile.jobs.runner import JobRunner
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.events.purges import MongoPurges

@@ -8,28 +8,28 @@ from datetime import timedelta
 import pytest
 
 from photo_pipeline.api.services.erasure import start_owner_erasure
-from photo_pipeline.domain import changes
-from photo_pipeline.domain.actor import NOBODY
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Erasure, Photo, StageError, utc_now
-from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.presets.preset import Serve
-from photo_pipeline.domain.review_changes import photo_judged
-from photo_pipeline.domain.runs.editing import run_edited, with_edit
-from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.rules.review_changes import photo_judged
+from photo_pipeline.domain.rules.runs.editing import run_edited, with_edit
+from photo_pipeline.domain.rules.runs.reprocessing import rerun
+from photo_pipeline.domain.values.actor import NOBODY
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import WebhookFailedError
+from photo_pipeline.pipeline import purging
+from photo_pipeline.pipeline.purging import CachePurger, send_purges
+from photo_pipeline.pipeline.webhooks import purge
+from photo_pipeline.pipeline.webhooks.purge import Purge
+from photo_pipeline.pipeline.webhooks.receiver import Receiver
+from photo_pipeline.pipeline.webhooks.response import ReceiverResponse
 from photo_pipeline.roles.resources import mongo_stores
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.webhooks import purge
-from photo_pipeline.webhooks.purge import Purge
-from photo_pipeline.webhooks.receiver import Receiver
-from photo_pipeline.webhooks.response import ReceiverResponse
-from photo_pipeline.workflows import purging
-from photo_pipeline.workflows.purging import CachePurger, send_purges
 from support.pipeline import make_photo
 from support.waiting import until
 

@@ -6,11 +6,13 @@ from random import Random
 
 import pytest
 
+from photo_pipeline.backup.recovery.run import recover
+from photo_pipeline.backup.verify.run import verify
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.shares import Share
+from photo_pipeline.domain.rules.shares import Share
 from photo_pipeline.errors import WrongStorageError
 from photo_pipeline.roles.storages import storage_identity
-from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.runtime.settings import Settings, read_settings
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.identity import comparison, id_files
@@ -18,8 +20,6 @@ from photo_pipeline.storage.identity.purpose import PHOTOS
 from photo_pipeline.storage.mongo.access.credentials import MongoShares
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.recovery.run import recover
-from photo_pipeline.tools.verify.run import verify
 from support.servers.processes import Space
 from support.stored_photos import finished_photo, small_photo
 

@@ -4,15 +4,15 @@ from collections.abc import AsyncIterator
 
 import pytest
 
+from photo_pipeline.backup.recovery.run import recover
+from photo_pipeline.backup.recovery.skipping import Period
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.removal.trash import new_trash
-from photo_pipeline.domain.runs.job import JobAction, JobState, StoredJob
-from photo_pipeline.domain.runs.reprocessing import RerunPlan
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.rules.removal.trash import new_trash
+from photo_pipeline.domain.rules.runs.job import JobAction, JobState, StoredJob
+from photo_pipeline.domain.rules.runs.reprocessing import RerunPlan
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.storage.photos import Selection, mark_deleted
-from photo_pipeline.tools.recovery.run import recover
-from photo_pipeline.tools.recovery.skipping import Period
 from support.restorable_library import Library, stored_library  # noqa: F401
 
 pytestmark = pytest.mark.usefixtures("no_detectors")

@@ -7,27 +7,27 @@ from unittest.mock import AsyncMock
 import pytest
 
 from photo_pipeline.api.services.erasure import start_owner_erasure, start_photo_erasure
-from photo_pipeline.domain.actor import NOBODY, Actor
-from photo_pipeline.domain.messages import outbox_events
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.backup.recovery.run import recover
+from photo_pipeline.domain.messages.bodies import outbox_events
 from photo_pipeline.domain.photo import Erasure, utc_now
-from photo_pipeline.domain.privacy import Privacy, privacy_of
-from photo_pipeline.domain.removal.blocklist import blocklist_entry
-from photo_pipeline.domain.removal.takedowns import decision_time, takedowns_of, unblocking_of
-from photo_pipeline.domain.review_changes import photo_judged
-from photo_pipeline.domain.runs.job import ActivePhoto, JobState
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.jobs.erasure import Erase
+from photo_pipeline.domain.rules.privacy import Privacy, privacy_of
+from photo_pipeline.domain.rules.removal.blocklist import blocklist_entry
+from photo_pipeline.domain.rules.removal.takedowns import decision_time, takedowns_of, unblocking_of
+from photo_pipeline.domain.rules.review_changes import photo_judged
+from photo_pipeline.domain.rules.runs.job import ActivePhoto, JobState
+from photo_pipeline.domain.values.actor import NOBODY, Actor
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.pipeline.worker.events.erasure import WithoutErasedData
 from photo_pipeline.reconcile import takedowns
+from photo_pipeline.reconcile.jobs.erasure import Erase
+from photo_pipeline.runtime.urls.public_url import UNKNOWN
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import TAKEDOWNS
 from photo_pipeline.storage.mongo import takedowns as sources
 from photo_pipeline.storage.mongo.installation.state import MongoSubscriberUses
+from photo_pipeline.storage.operations.takedowns import record_takedowns, record_takedowns_of
 from photo_pipeline.storage.photos import mark_deleted
-from photo_pipeline.tools.recovery.run import recover
-from photo_pipeline.urls.public_url import UNKNOWN
-from photo_pipeline.worker.events.erasure import WithoutErasedData
-from photo_pipeline.workflows.takedowns import record_takedowns, record_takedowns_of
 from support.api import PHOTO
 from support.copies import hashed, sample
 from support.pipeline import World, make_photo

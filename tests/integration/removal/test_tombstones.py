@@ -4,17 +4,17 @@ import asyncio
 
 import pytest
 
-from photo_pipeline.domain.actor import NOBODY
 from photo_pipeline.domain.photo import Report
-from photo_pipeline.domain.removal.trash import new_trash
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.removal.trash import new_trash
+from photo_pipeline.domain.values.actor import NOBODY
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.migrations import tombstones
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.takedowns import MongoTombstones
+from photo_pipeline.storage.operations.reporting import add_report
 from photo_pipeline.storage.photos import Photos, mark_deleted
-from photo_pipeline.workflows.reporting import add_report
 from support.pipeline import make_photo
 from support.vectors import vector
 

@@ -6,28 +6,28 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.domain.actor import NOBODY
-from photo_pipeline.domain.changes import Change
-from photo_pipeline.domain.claims import Claim, only
-from photo_pipeline.domain.moderation import Verdict
+from photo_pipeline.backup.recovery.run import recover
+from photo_pipeline.backup.verify.run import verify
 from photo_pipeline.domain.photo import Photo, Preservation, Removal, Report, Trash, utc_now
-from photo_pipeline.domain.privacy import privacy_changes
-from photo_pipeline.domain.removal.takedowns import decision_time
-from photo_pipeline.domain.removal.trash import new_trash
-from photo_pipeline.domain.review_changes import photo_judged, reports_dismissed
-from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun_in_trash
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.verdicts import on_decision
+from photo_pipeline.domain.rules.changes import Change
+from photo_pipeline.domain.rules.privacy import privacy_changes
+from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.trash import new_trash
+from photo_pipeline.domain.rules.review_changes import photo_judged, reports_dismissed
+from photo_pipeline.domain.rules.runs.reprocessing import PlannedPreset, rerun_in_trash
+from photo_pipeline.domain.rules.verdicts import on_decision
+from photo_pipeline.domain.values.actor import NOBODY
+from photo_pipeline.domain.values.claims import Claim, only
+from photo_pipeline.domain.values.moderation import Verdict
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.storages import storage_identity
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import archived_original_key
 from photo_pipeline.storage.identity.purpose import ARCHIVE
+from photo_pipeline.storage.operations.reporting import add_report
 from photo_pipeline.storage.photos import mark_deleted, update_even_in_trash
-from photo_pipeline.tools.recovery.run import recover
-from photo_pipeline.tools.verify.run import verify
-from photo_pipeline.workflows.reporting import add_report
 from support.backups import PRESETS, SIGNING_SECRET
 from support.restorable_library import Library, stored_library  # noqa: F401
 from support.servers.processes import Space

@@ -6,7 +6,7 @@ from datetime import timedelta
 import numpy as np
 import pytest
 
-from photo_pipeline.domain.search.vectors import DIMENSIONS
+from photo_pipeline.domain.rules.vectors import DIMENSIONS
 from photo_pipeline.search import pgvector_index
 from photo_pipeline.search.vector_math import Classifier, as_array
 from photo_pipeline.storage.mongo.vectors import MongoVectors

@@ -8,11 +8,11 @@ import pytest
 import structlog
 
 from photo_pipeline.errors import SearchUnavailableError
+from photo_pipeline.runtime.finding import Severity
 from photo_pipeline.search import pgvector_follower, pgvector_index
+from photo_pipeline.site.check.search_index import check_search_index
 from photo_pipeline.storage.postgres.reader import SETTINGS
 from photo_pipeline.storage.postgres.writer import VectorWriter
-from photo_pipeline.tools.check.finding import Severity
-from photo_pipeline.tools.check.search_index import check_search_index
 from support.search_indexes import (
     index_in_postgres,
     problem_of,

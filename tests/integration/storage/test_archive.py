@@ -13,10 +13,10 @@ from pathlib import Path
 import pytest
 
 from photo_pipeline.errors import BlobUnavailableError
-from photo_pipeline.metrics import Metrics
-from photo_pipeline.settings import read_settings
+from photo_pipeline.pipeline.subscribers import Tools, load
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.storage.local.files import FileBlobs
-from photo_pipeline.subscribers import Tools, load
 from support.archived import ORIGINAL, RENDITIONS, Service, folder, stored
 from support.fakes.stores import FakeDeliveries
 

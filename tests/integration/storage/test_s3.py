@@ -24,14 +24,14 @@ from photo_pipeline.errors import (
     StorageDownError,
     StorageFullError,
 )
-from photo_pipeline.settings import read_settings
-from photo_pipeline.settings.s3_url import S3Url
+from photo_pipeline.runtime.finding import Severity
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.runtime.settings.s3_url import S3Url
+from photo_pipeline.site.check.storages import check_archive
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.s3 import blobs as s3_blobs
 from photo_pipeline.storage.s3.connection import S3Folder
 from photo_pipeline.storage.s3.signature import Validity, sign
-from photo_pipeline.tools.check.finding import Severity
-from photo_pipeline.tools.check.storages import check_archive
 from support.servers.processes import Space
 from support.servers.s3 import CREDENTIALS, S3Server
 from support.servers.tls import make_certificates

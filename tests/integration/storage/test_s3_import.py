@@ -6,7 +6,7 @@ from uuid import uuid4
 
 import obstore
 
-from photo_pipeline.tools.submit.command import submit
+from photo_pipeline.cli.submit.command import submit
 from support.fake_service import PICTURE, Fake, serving
 from support.servers.s3 import S3Server
 

@@ -9,11 +9,11 @@ from aiohttp import web
 from pytest_aiohttp import AiohttpServer
 
 from photo_pipeline.errors import StorageDownError
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.finding import Severity
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.site.check.storages import check_archive, check_storage
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.s3.blobs import PART_BYTES
-from photo_pipeline.tools.check.finding import Severity
-from photo_pipeline.tools.check.storages import check_archive, check_storage
 from support.servers.processes import Space
 from support.servers.s3 import BUCKET, CREDENTIALS, S3Server
 

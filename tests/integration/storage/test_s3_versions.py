@@ -9,7 +9,7 @@ import pytest
 from yarl import URL
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.settings.s3_url import S3Url
+from photo_pipeline.runtime.settings.s3_url import S3Url
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.s3.blobs import CONCURRENT_DELETIONS
 from photo_pipeline.storage.s3.connection import S3Folder

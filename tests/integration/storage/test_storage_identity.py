@@ -20,7 +20,7 @@ from photo_pipeline.errors import (
     WrongStorageError,
 )
 from photo_pipeline.roles.storages import storage_identity, use_storage
-from photo_pipeline.settings import Settings
+from photo_pipeline.runtime.settings import Settings
 from photo_pipeline.storage.blobs import archived_original_key
 from photo_pipeline.storage.identity import comparison
 from photo_pipeline.storage.identity.comparison import StorageIdentity

@@ -4,11 +4,11 @@ import asyncio
 
 import pytest
 
-from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.search.index_keys import batch_key
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.domain.uploads.batch import Batch
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.rules.index_keys import batch_key
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.values.uploads.batch import Batch
 from photo_pipeline.storage.mongo.batches import MongoBatches
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos

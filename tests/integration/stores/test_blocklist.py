@@ -6,10 +6,10 @@ from datetime import timedelta
 import pytest
 from PIL import ImageOps
 
-from photo_pipeline.domain.moderation import DoubtfulLabel
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Likeness
-from photo_pipeline.domain.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE
+from photo_pipeline.domain.rules.removal.blocklist import BlocklistEntry, Likeness
+from photo_pipeline.domain.values.moderation import DoubtfulLabel
+from photo_pipeline.domain.values.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE
 from photo_pipeline.storage.mongo.blocklist import MAX_CANDIDATES, MongoBlocklist
 from photo_pipeline.storage.mongo.client import Database
 from support.copies import QUARTER_TURNS, hashed, sample

@@ -6,7 +6,12 @@ from datetime import UTC, datetime, timedelta
 import pymongo
 import pytest
 
-from photo_pipeline.domain.dead_letters.case_file import ERASED, CaseEntry, CaseFile, CaseState
+from photo_pipeline.domain.messages.dead_letters.case_file import (
+    ERASED,
+    CaseEntry,
+    CaseFile,
+    CaseState,
+)
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError, UnknownDeadLetterError
 from photo_pipeline.storage import estimates

@@ -8,19 +8,19 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.broker.queue_counts import QueueCount
-from photo_pipeline.domain.messages import WorkMessage
+from photo_pipeline.domain.messages.bodies import WorkMessage
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.removal.trash import new_trash, photo_restored, photo_trashed
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.removal.trash import new_trash, photo_restored, photo_trashed
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.jobs import deferred_uploads
-from photo_pipeline.jobs.background_uploads import BackgroundStarter
-from photo_pipeline.jobs.deferred_uploads import OwnerTurns
-from photo_pipeline.jobs.feeder import Feeder
-from photo_pipeline.jobs.stage_queues import StageQueues
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.pipeline.broker.queue_counts import QueueCount
+from photo_pipeline.reconcile.jobs import deferred_uploads
+from photo_pipeline.reconcile.jobs.background_uploads import BackgroundStarter
+from photo_pipeline.reconcile.jobs.deferred_uploads import OwnerTurns
+from photo_pipeline.reconcile.jobs.feeder import Feeder
+from photo_pipeline.reconcile.jobs.stage_queues import StageQueues
+from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.deferred_uploads import (
     ANNOUNCEMENT_LIFETIME,

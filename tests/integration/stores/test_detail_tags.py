@@ -9,10 +9,10 @@ import pytest
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.search.photo_choice import choose_photos, choose_with_trash
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.removal.trash import new_trash
-from photo_pipeline.settings import read_settings
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.rules.removal.trash import new_trash
+from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import mark_deleted

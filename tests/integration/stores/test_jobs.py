@@ -8,7 +8,7 @@ import pytest
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.runs.job import (
+from photo_pipeline.domain.rules.runs.job import (
     ActivePhoto,
     JobAction,
     JobState,
@@ -16,7 +16,7 @@ from photo_pipeline.domain.runs.job import (
     Result,
     StoredJob,
 )
-from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan
+from photo_pipeline.domain.rules.runs.reprocessing import PlannedPreset, RerunPlan
 from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.mongo import jobs as mongo_jobs
 from photo_pipeline.storage.mongo.client import Database

@@ -8,9 +8,6 @@ from typing import Any
 import bson
 import pytest
 
-from photo_pipeline.domain import changes
-from photo_pipeline.domain.claims import Claim, only
-from photo_pipeline.domain.moderation import Gate, Moderation, decided
 from photo_pipeline.domain.photo import (
     Photo,
     Position,
@@ -20,10 +17,13 @@ from photo_pipeline.domain.photo import (
     utc_now,
 )
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.privacy import privacy_changes
-from photo_pipeline.domain.removal.trash import new_trash, undeleted
-from photo_pipeline.domain.review_changes import photo_judged
-from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.rules.privacy import privacy_changes
+from photo_pipeline.domain.rules.removal.trash import new_trash, undeleted
+from photo_pipeline.domain.rules.review_changes import photo_judged
+from photo_pipeline.domain.values.claims import Claim, only
+from photo_pipeline.domain.values.moderation import Gate, Moderation, decided
+from photo_pipeline.domain.values.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
 from photo_pipeline.storage.mongo.client import Database, check, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos

@@ -6,10 +6,10 @@ for ``make test``.
 
 import pytest
 
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import RESIZE
 from photo_pipeline.domain.presets.preset import Preset, Serve
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Selection

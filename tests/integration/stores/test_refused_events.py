@@ -6,14 +6,14 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from photo_pipeline.broker.publisher import EventRefusedError
-from photo_pipeline.domain.messages import OutcomeEvent
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.messages.bodies import OutcomeEvent
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError, RetryableError
+from photo_pipeline.pipeline.broker.publisher import EventRefusedError
+from photo_pipeline.pipeline.refused_events import MAX_PAUSE_S, PAGE_SIZE, RefusedEvents
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.events.refused import MongoRefusedEvents
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.workflows.refused_events import MAX_PAUSE_S, PAGE_SIZE, RefusedEvents
 from support.pipeline import World, make_photo
 
 pytestmark = pytest.mark.smoke

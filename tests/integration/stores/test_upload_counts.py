@@ -5,8 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from photo_pipeline.domain.owners import daily_counter
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.values.owners import daily_counter
 from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures

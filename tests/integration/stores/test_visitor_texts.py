@@ -6,12 +6,12 @@ import pytest
 
 from photo_pipeline.domain.photo import RESIZE, Photo
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.search.index_keys import creator_key
-from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.domain.texts.fields import TextLayers
+from photo_pipeline.domain.rules.index_keys import creator_key
+from photo_pipeline.domain.values.status import NOT_DELETED
+from photo_pipeline.domain.values.texts.fields import TextLayers
+from photo_pipeline.runtime.urls.public_url import UNKNOWN
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Selection
-from photo_pipeline.urls.public_url import UNKNOWN
 from support.pipeline import make_photo
 from support.renditions import slot_with
 

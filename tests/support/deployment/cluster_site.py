@@ -10,7 +10,7 @@ from typing import Any, Final
 
 import yaml
 
-from photo_pipeline.tools.embedded.seaweedfs import BUCKET, CREDENTIALS
+from photo_pipeline.embedded.seaweedfs import BUCKET, CREDENTIALS
 from support.deployment.containers import read_compose
 from support.deployment.installation import MANUAL, SLOW_S, Installation, new_installation
 from support.deployment.machines import printed_keys

@@ -18,7 +18,7 @@ from uuid import uuid4
 
 import aiohttp
 
-from photo_pipeline.tools.embedded.ports import free_ports
+from photo_pipeline.embedded.ports import free_ports
 from support.deployment.manifests import DEPLOY, IMAGE, SINGLE_NODE
 from support.manual import blocks, page, section
 from support.paths import ROOT

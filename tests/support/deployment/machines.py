@@ -12,7 +12,7 @@ from tempfile import TemporaryDirectory
 from urllib.parse import urlsplit
 from uuid import uuid4
 
-from photo_pipeline.tools.embedded.ports import LOOPBACK
+from photo_pipeline.embedded.ports import LOOPBACK
 from support.models import DEFAULT_NSFW_MODEL
 from support.servers.compose_stack import run
 from support.servers.network import Host, unconnected_host

@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from photo_pipeline.tools.site.clone import DOT_ENV, NEXT_DOT_ENV
-from photo_pipeline.tools.site.preparation import prepare
+from photo_pipeline.site.clone import DOT_ENV, NEXT_DOT_ENV
+from photo_pipeline.site.preparation import prepare
 from support.deployment.containers import copy_deployment, read_compose
 from support.deployment.site import add_program
 from support.manual import blocks, page

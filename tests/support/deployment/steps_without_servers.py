@@ -11,7 +11,7 @@ from unittest.mock import AsyncMock, patch
 
 from photo_pipeline.cli.site_steps import main
 
-SITE = "photo_pipeline.tools.site"
+SITE = "photo_pipeline.site"
 
 
 async def copy_site(_backup_env, target) -> None:

@@ -5,12 +5,13 @@ from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
-from photo_pipeline.domain.dead_letters.attention import (
+from photo_pipeline.domain.messages.bodies import first_message
+from photo_pipeline.domain.messages.dead_letters.attention import (
     DAMAGED_UPLOAD_CODES,
     CaseKind,
     needing_operator,
 )
-from photo_pipeline.domain.dead_letters.case_file import (
+from photo_pipeline.domain.messages.dead_letters.case_file import (
     ERASED,
     CaseEntry,
     CaseFile,
@@ -18,7 +19,6 @@ from photo_pipeline.domain.dead_letters.case_file import (
     open_case,
     photo_id_of,
 )
-from photo_pipeline.domain.messages import first_message
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import UnknownDeadLetterError
 from photo_pipeline.storage.mongo.events.dead_letters import MAX_GROUPS, CaseGroup, CaseSelection

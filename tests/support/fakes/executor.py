@@ -7,11 +7,11 @@ from contextlib import aclosing
 from dataclasses import dataclass, field
 from typing import Any, BinaryIO
 
-from photo_pipeline.content_credentials.embedding import removed
-from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
+from photo_pipeline.domain.values.stage import ORIGINAL, Output, Stage
+from photo_pipeline.imaging.content_credentials.embedding import removed
 from photo_pipeline.imaging.metadata.upload import read_upload
-from photo_pipeline.worker.sandbox.executor import Input, Sandbox, Step
-from photo_pipeline.worker.sandbox.inputs import step_inputs
+from photo_pipeline.pipeline.worker.sandbox.executor import Input, Sandbox, Step
+from photo_pipeline.pipeline.worker.sandbox.inputs import step_inputs
 from support.fakes.faults import FaultInjector
 
 

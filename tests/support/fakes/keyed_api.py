@@ -11,9 +11,9 @@ from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.roles.presets_file import read_plans
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
-from photo_pipeline.urls.public_url import PublicUrl
 from support.api import PHOTO, api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller

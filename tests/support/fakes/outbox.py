@@ -1,6 +1,6 @@
 """The outbox of a fake world."""
 
-from photo_pipeline.workflows.outbox import Outbox
+from photo_pipeline.pipeline.outbox import Outbox
 from support.fakes.dead_letters import FakeDeadLetters
 from support.pipeline import World
 

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Collection, Mapping
 from contextlib import asynccontextmanager
 from typing import Any
 
-from photo_pipeline.domain.owners import StoredOwner, UsageChange
+from photo_pipeline.domain.values.owners import StoredOwner, UsageChange
 from photo_pipeline.storage.mongo.owners.usage import Reservation
 from support.fakes.missing_queries import WithoutQueries
 

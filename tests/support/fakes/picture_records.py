@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.shares import Share
+from photo_pipeline.domain.rules.shares import Share
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.mongo.access.credentials import MongoShares
 from photo_pipeline.storage.mongo.picture_records import LEFT_OUT

@@ -5,9 +5,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from photo_pipeline.domain.messages import OutcomeEvent, SizeMessage, StatusEvent, WorkMessage
-from photo_pipeline.domain.trace_context import Trace
-from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.domain.messages.bodies import (
+    OutcomeEvent,
+    SizeMessage,
+    StatusEvent,
+    WorkMessage,
+)
+from photo_pipeline.domain.values.trace_context import Trace
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from support.fakes.faults import FaultInjector
 
 

@@ -13,17 +13,17 @@ from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.runs.job import JobAction
-from photo_pipeline.jobs.actions import Action, Reprocess
-from photo_pipeline.jobs.claims import delete_photos, restore_photos, set_private
-from photo_pipeline.jobs.copies import RejectCopies
-from photo_pipeline.jobs.emptying import EmptyTrash
-from photo_pipeline.jobs.runner import JobRunner
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.rules.runs.job import JobAction
+from photo_pipeline.reconcile.jobs.actions import Action, Reprocess
+from photo_pipeline.reconcile.jobs.claims import delete_photos, restore_photos, set_private
+from photo_pipeline.reconcile.jobs.copies import RejectCopies
+from photo_pipeline.reconcile.jobs.emptying import EmptyTrash
+from photo_pipeline.reconcile.jobs.runner import JobRunner
 from photo_pipeline.reconcile.retained_files import empty_expired
-from photo_pipeline.settings import read_settings
-from photo_pipeline.workflows.takedowns import record_takedowns_of
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.storage.operations.takedowns import record_takedowns_of
 from support.api import PHOTO, api_over
 from support.fakes.jobs import no_gate_problem
 from support.fakes.outbox import outbox_of

@@ -4,14 +4,14 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
-from photo_pipeline.domain.removal.blocklist import (
+from photo_pipeline.domain.rules.removal.blocklist import (
     BlocklistEntry,
     HashedPicture,
     Likeness,
     matching_label,
 )
-from photo_pipeline.domain.removal.fingerprint import Fingerprint
-from photo_pipeline.domain.uploads.batch import Batch
+from photo_pipeline.domain.values.pictures.fingerprint import Fingerprint
+from photo_pipeline.domain.values.uploads.batch import Batch
 from photo_pipeline.errors import KeyReusedError
 from photo_pipeline.storage.mongo.access.credentials import (
     EXPIRED_URL_RETENTION,

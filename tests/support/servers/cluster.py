@@ -9,12 +9,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.tools.embedded import mongod, rabbitmq_node
-from photo_pipeline.tools.embedded.launch import Launch
-from photo_pipeline.tools.embedded.ports import LOOPBACK, free_ports
-from photo_pipeline.tools.embedded.process import Server, start_on_free_ports
-from photo_pipeline.tools.embedded.rabbitmq import RabbitMQ, download_rabbitmq
-from photo_pipeline.tools.embedded.servers import Binaries, exclusive, find_binaries
+from photo_pipeline.embedded import mongod, rabbitmq_node
+from photo_pipeline.embedded.launch import Launch
+from photo_pipeline.embedded.ports import LOOPBACK, free_ports
+from photo_pipeline.embedded.process import Server, start_on_free_ports
+from photo_pipeline.embedded.rabbitmq import RabbitMQ, download_rabbitmq
+from photo_pipeline.embedded.servers import Binaries, exclusive, find_binaries
 from support.servers.replica_set import initiate
 
 HOSTS: Final = ("127.0.0.1", "127.0.0.2", "127.0.0.3")

@@ -12,7 +12,7 @@ from contextlib import asynccontextmanager, closing, suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from photo_pipeline.running.lifecycle import cancel_all
+from photo_pipeline.runtime.lifecycle import cancel_all
 from support.models import USUAL_NSFW_MODEL
 from support.servers.template import ForkedProcess, fork_command
 

@@ -6,8 +6,8 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, closing, suppress
 from dataclasses import dataclass
 
-from photo_pipeline.running.lifecycle import cancel_all
-from photo_pipeline.tools.embedded.ports import LOOPBACK
+from photo_pipeline.embedded.ports import LOOPBACK
+from photo_pipeline.runtime.lifecycle import cancel_all
 
 _PORT = re.compile(rf"{re.escape(LOOPBACK)}(?::|%3A)(\d+)")  # an S3 URL has it in its query
 _CHUNK_BYTES = 1024 * 1024

@@ -7,8 +7,8 @@ from typing import Any, Final, Never, cast
 
 import pytest
 
-from photo_pipeline.tools.embedded.mongod import find_mongod, start_mongod
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.mongod import find_mongod, start_mongod
+from photo_pipeline.embedded.servers import EmbeddedServers
 
 BROKER_VARIABLE: Final = "TEST_AMQP_URL"
 """AMQP URL of the external broker. Tests leave their queues there, so use one for tests only. Role

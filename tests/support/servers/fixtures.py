@@ -8,10 +8,10 @@ from unittest.mock import patch
 
 import pytest
 
-from photo_pipeline.settings import Settings, read_settings
+from photo_pipeline.embedded import rabbitmq, rabbitmq_node
+from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers
+from photo_pipeline.runtime.settings import Settings, read_settings
 from photo_pipeline.storage.mongo.client import Database, open_database
-from photo_pipeline.tools.embedded import rabbitmq, rabbitmq_node
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, embedded_servers
 from support.paths import ROOT
 from support.servers.external_broker import BROKER_VARIABLE, servers_with_broker
 from support.servers.memory_folder import memory_folder

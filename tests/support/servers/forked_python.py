@@ -25,11 +25,11 @@ MODULES = (
     "photo_pipeline.cli.commands",
     "photo_pipeline.cli.site_steps",
     "photo_pipeline.roles.presets_file",
-    "photo_pipeline.tools.init",
-    "photo_pipeline.tools.site.growing",
-    "photo_pipeline.tools.site.installation",
-    "photo_pipeline.tools.site.ports",
-    "photo_pipeline.tools.site.preparation",
+    "photo_pipeline.site.init",
+    "photo_pipeline.site.growing",
+    "photo_pipeline.site.installation",
+    "photo_pipeline.site.ports",
+    "photo_pipeline.site.preparation",
 )
 
 _CLIENT = """

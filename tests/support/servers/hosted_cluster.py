@@ -9,11 +9,11 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
+from photo_pipeline.embedded import mongod
+from photo_pipeline.embedded.launch import Launch, exit_problem, failure
+from photo_pipeline.embedded.ports import LOOPBACK
+from photo_pipeline.embedded.process import MAX_START_S, Server
 from photo_pipeline.errors import EmbeddedServerError
-from photo_pipeline.tools.embedded import mongod
-from photo_pipeline.tools.embedded.launch import Launch, exit_problem, failure
-from photo_pipeline.tools.embedded.ports import LOOPBACK
-from photo_pipeline.tools.embedded.process import MAX_START_S, Server
 from support.servers.cluster import (
     REPLICA_SET,
     cluster_url,

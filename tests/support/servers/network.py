@@ -14,7 +14,7 @@ from contextlib import AsyncExitStack, asynccontextmanager, contextmanager
 from dataclasses import dataclass
 from typing import Final
 
-from photo_pipeline.tools.embedded.launch import SYSTEM_PATH, die_with_parent
+from photo_pipeline.embedded.launch import SYSTEM_PATH, die_with_parent
 from support.paths import ROOT
 
 SUBNET: Final = "192.0.2"  # reserved for examples (RFC 5737)

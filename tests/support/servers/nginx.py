@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.tools.embedded.ports import is_free
+from photo_pipeline.embedded.ports import is_free
 from support.waiting import until
 
 NGINX: Final = "/usr/sbin/nginx"

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from functools import cache
 from itertools import cycle
 
-from photo_pipeline.tools.embedded.ports import is_free
+from photo_pipeline.embedded.ports import is_free
 
 # Above port 10080, which browsers refuse; below those of embedded servers and outgoing connections.
 FIRST_PORT = 11_000

@@ -14,7 +14,7 @@ from uuid import uuid4
 import asyncpg
 import psutil
 
-from photo_pipeline.tools.embedded.ports import is_free
+from photo_pipeline.embedded.ports import is_free
 from support.programs import postgres
 from support.servers.ports import own_ports
 from support.waiting import until

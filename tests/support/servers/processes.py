@@ -21,11 +21,11 @@ import aiohttp
 import psutil
 from obstore.store import S3Store
 
+from photo_pipeline.embedded.ports import LOOPBACK
+from photo_pipeline.embedded.servers import EmbeddedServers
+from photo_pipeline.pipeline.worker.sandbox.process import START_TIMEOUT_S
 from photo_pipeline.storage.blobs import IDENTITIES, TAKEDOWNS
 from photo_pipeline.storage.identity.generation import FOLDER as GENERATIONS
-from photo_pipeline.tools.embedded.ports import LOOPBACK
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
-from photo_pipeline.worker.sandbox.process import START_TIMEOUT_S
 from support.http_contract import checking, http_contract
 from support.models import USUAL_NSFW_MODEL
 from support.paths import ROOT

@@ -9,15 +9,15 @@ from dataclasses import dataclass, field
 import aio_pika
 from aio_pika.abc import AbstractChannel
 
-from photo_pipeline.broker.connection import Link
-from photo_pipeline.broker.consumer import Consumer, consuming
-from photo_pipeline.broker.deliveries import ConsumerLimits, Delivery, Handler, Settlement
-from photo_pipeline.broker.publisher import Publisher, open_publisher
-from photo_pipeline.broker.topology import Names, Topology, build_topology
+from photo_pipeline.embedded.launch import Launch
+from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.settings import Settings
-from photo_pipeline.tools.embedded.launch import Launch
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.pipeline.broker.connection import Link
+from photo_pipeline.pipeline.broker.consumer import Consumer, consuming
+from photo_pipeline.pipeline.broker.deliveries import ConsumerLimits, Delivery, Handler, Settlement
+from photo_pipeline.pipeline.broker.publisher import Publisher, open_publisher
+from photo_pipeline.pipeline.broker.topology import Names, Topology, build_topology
+from photo_pipeline.runtime.settings import Settings
 from support.waiting import until
 
 STAGES = ("first", "second")

@@ -13,10 +13,10 @@ import obstore
 from obstore.exceptions import BaseError
 from obstore.store import S3Store
 
-from photo_pipeline.tools.embedded import seaweedfs
-from photo_pipeline.tools.embedded.launch import Launch
-from photo_pipeline.tools.embedded.process import Server, start_on_free_ports
-from photo_pipeline.tools.embedded.seaweedfs import BUCKET, CREDENTIALS
+from photo_pipeline.embedded import seaweedfs
+from photo_pipeline.embedded.launch import Launch
+from photo_pipeline.embedded.process import Server, start_on_free_ports
+from photo_pipeline.embedded.seaweedfs import BUCKET, CREDENTIALS
 from support.waiting import until
 
 if TYPE_CHECKING:  # benchmarks run without what it imports

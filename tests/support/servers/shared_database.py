@@ -15,11 +15,11 @@ from uuid import uuid4
 
 from motor.motor_asyncio import AsyncIOMotorClient
 
+from photo_pipeline.embedded import mongod
+from photo_pipeline.embedded.launch import die_with_parent
+from photo_pipeline.embedded.ports import free_ports
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.queries import photo_indexes
-from photo_pipeline.tools.embedded import mongod
-from photo_pipeline.tools.embedded.launch import die_with_parent
-from photo_pipeline.tools.embedded.ports import free_ports
 from support.servers.memory_folder import memory_folder
 
 START_TIMEOUT_MS = 120_000

@@ -27,12 +27,12 @@ from datetime import timedelta
 from importlib import import_module
 from pathlib import Path
 
-from photo_pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
+from photo_pipeline.pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.paths import ROOT
 
 REQUEST_BYTES = 1024 * 1024
 COMMAND = "photo_pipeline.cli"
-CHILD = "photo_pipeline.worker.sandbox.child"
+CHILD = "photo_pipeline.pipeline.worker.sandbox.child"
 TEXT_MODEL = "photo_pipeline.search.text_model_child"
 SIGLIP_TEMPLATE = "siglip"
 """Requested in place of a module."""
@@ -46,15 +46,18 @@ MODULES = (
     COMMAND,
     CHILD,
     TEXT_MODEL,
-    "photo_pipeline.running.log",
+    "photo_pipeline.runtime.log",
     f"{COMMAND}.commands",
     "uvloop",
     *(f"photo_pipeline.roles.{name}" for name in ("api", "consumers", "reconcile", "subscribers")),
-    "photo_pipeline.worker.sandbox.executor",
-    *(f"photo_pipeline.tools.{name}.run" for name in ("backup", "check", "recovery", "verify")),
-    "photo_pipeline.tools.backup.restore",
-    "photo_pipeline.tools.client.dead_letters.commands",
-    "photo_pipeline.tools.submit.command",
+    "photo_pipeline.pipeline.worker.sandbox.executor",
+    "photo_pipeline.backup.run",
+    "photo_pipeline.backup.recovery.run",
+    "photo_pipeline.backup.verify.run",
+    "photo_pipeline.site.check.run",
+    "photo_pipeline.backup.restore",
+    "photo_pipeline.cli.remote.dead_letters.commands",
+    "photo_pipeline.cli.submit.command",
 )
 
 
@@ -301,7 +304,7 @@ def become(request: bytes, files: Sequence[int], channel: socket.socket) -> str:
     if module == COMMAND:
         fork_children(channel)
         if RESTORE_WATCH in environment:
-            running_site = import_module("photo_pipeline.tools.backup.running_site")
+            running_site = import_module("photo_pipeline.backup.running_site")
             running_site.WATCH_S = float(environment[RESTORE_WATCH])
         if MIN_FILE_AGE in environment:
             inventory = import_module("photo_pipeline.storage.inventory")

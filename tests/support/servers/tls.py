@@ -8,12 +8,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.tools.embedded import mongod, rabbitmq_node
-from photo_pipeline.tools.embedded.launch import Launch
-from photo_pipeline.tools.embedded.ports import LOOPBACK, is_free
-from photo_pipeline.tools.embedded.process import Server, start_on_free_ports
-from photo_pipeline.tools.embedded.rabbitmq import RabbitMQ
-from photo_pipeline.tools.embedded.servers import EmbeddedServers, find_binaries
+from photo_pipeline.embedded import mongod, rabbitmq_node
+from photo_pipeline.embedded.launch import Launch
+from photo_pipeline.embedded.ports import LOOPBACK, is_free
+from photo_pipeline.embedded.process import Server, start_on_free_ports
+from photo_pipeline.embedded.rabbitmq import RabbitMQ
+from photo_pipeline.embedded.servers import EmbeddedServers, find_binaries
 
 CERTIFICATES: Final = f"""
 set -e

@@ -13,13 +13,13 @@ from photo_pipeline.detectors.inference.model_settings import model_settings
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.registry import DETECTORS
 from photo_pipeline.detectors.tags import TAGS
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.extensions import subscriber_names
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.pipeline.extensions import subscriber_names
+from photo_pipeline.pipeline.stages import load
 from photo_pipeline.roles.presets_file import read_plans
-from photo_pipeline.running.cache_folder import cache_folder
-from photo_pipeline.settings import read_settings
-from photo_pipeline.stages import load
+from photo_pipeline.runtime.cache_folder import cache_folder
+from photo_pipeline.runtime.settings import read_settings
 from support.models import OPEN_NSFW, change_model_settings
 from support.paths import SAMPLES
 

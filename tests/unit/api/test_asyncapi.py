@@ -11,8 +11,8 @@ from photo_pipeline import __version__
 from photo_pipeline.api.contract.asyncapi.document import asyncapi_document
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
-from photo_pipeline.broker.topology import Names, Topology, build_topology
-from photo_pipeline.domain.pipeline import PIPELINE, SUBSCRIBERS
+from photo_pipeline.domain.values.pipeline import PIPELINE, SUBSCRIBERS
+from photo_pipeline.pipeline.broker.topology import Names, Topology, build_topology
 from photo_pipeline.roles import ROLES
 from support.paths import ROOT
 

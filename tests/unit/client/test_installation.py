@@ -14,7 +14,7 @@ import pytest
 from packaging.requirements import Requirement
 
 from photo_pipeline import __version__
-from photo_pipeline.server_packages import missing_server_packages
+from photo_pipeline.runtime.server_packages import missing_server_packages
 from support.api import PHOTO, api_over
 from support.paths import ROOT
 from support.pipeline import World

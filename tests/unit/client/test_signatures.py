@@ -12,8 +12,8 @@ from photo_pipeline.client import (
     verify_webhook,
 )
 from photo_pipeline.errors import SignatureExpiredError
-from photo_pipeline.urls.signed_urls import Signer
-from photo_pipeline.webhooks.signing import signed_headers, signing_keys
+from photo_pipeline.runtime.urls.signed_urls import Signer
+from photo_pipeline.runtime.webhook_signing import signed_headers, signing_keys
 from support.pipeline import make_outcome
 
 OLD, NEW = "whsec_b2xk", "whsec_bmV3"

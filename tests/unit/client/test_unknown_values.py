@@ -16,12 +16,12 @@ from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.client import OutcomeEvent, Page, PhotoSummary, StatusDocument, verify_webhook
 from photo_pipeline.client.errors import UnexpectedAnswerError
 from photo_pipeline.client.responses import parse
-from photo_pipeline.domain.messages import StatusEvent, StatusHint
-from photo_pipeline.domain.moderation import Moderation
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.status import EventType, PhotoStatus
+from photo_pipeline.domain.messages.bodies import StatusEvent, StatusHint
+from photo_pipeline.domain.values.moderation import Moderation
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.status import EventType, PhotoStatus
 from photo_pipeline.errors import MalformedMessageError
-from photo_pipeline.webhooks.signing import signed_headers, signing_keys
+from photo_pipeline.runtime.webhook_signing import signed_headers, signing_keys
 from support.pipeline import make_outcome
 
 Json = dict[str, Any]

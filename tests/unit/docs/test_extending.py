@@ -6,11 +6,11 @@ from types import ModuleType, SimpleNamespace
 from typing import Any
 
 from photo_pipeline import sdk
-from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.domain.status import EventType
-from photo_pipeline.stages import load
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.domain.values.status import EventType
+from photo_pipeline.pipeline.stages import load
 from support.manual import blocks, page, section
 from support.paths import SAMPLES
 

@@ -2,8 +2,8 @@
 
 import re
 
-from photo_pipeline.tools.soak.fleet import replicas
-from photo_pipeline.tools.soak.plan import KINDS, make_plan
+from photo_pipeline.cli.soak.fleet import replicas
+from photo_pipeline.cli.soak.plan import KINDS, make_plan
 from support.manual import PACKAGE, page, section
 from support.paths import ROOT
 

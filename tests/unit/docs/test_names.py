@@ -3,12 +3,12 @@
 import re
 
 from photo_pipeline.api.endpoints import all_endpoints
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.status import EventType
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.status import EventType
 from photo_pipeline.errors import error_class
-from photo_pipeline.metrics import Metrics
-from photo_pipeline.settings import SECTIONS
-from photo_pipeline.stages import load
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.settings import SECTIONS
 from support.manual import ALL, PAGES
 
 

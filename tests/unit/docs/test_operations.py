@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from photo_pipeline.roles import GROUPS, ROLES
-from photo_pipeline.tools.init import init_site
+from photo_pipeline.site.init import init_site
 from support.manual import blocks, first_cells, page
 
 

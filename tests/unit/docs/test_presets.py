@@ -4,18 +4,18 @@ import re
 import tomllib
 
 from photo_pipeline.api.uploading.file_names import MAX_NAME_LENGTH
-from photo_pipeline.domain.moderation import Gate
-from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.pictures.size_sources import AVIF_QUALITY, REDUCED_AVIF_QUALITY
-from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.metadata import MAX_FIELD
 from photo_pipeline.domain.presets.preset import Serve, make_presets
 from photo_pipeline.domain.presets.quality import equal_quality
 from photo_pipeline.domain.presets.shared import make_site_presets
+from photo_pipeline.domain.rules.sizes.size_sources import AVIF_QUALITY, REDUCED_AVIF_QUALITY
+from photo_pipeline.domain.values.moderation import Gate
+from photo_pipeline.domain.values.pictures.formats import FORMATS
+from photo_pipeline.domain.values.pipeline import PIPELINE
 from photo_pipeline.imaging.decode import header, limited_reads
 from photo_pipeline.imaging.decode.animation import MAX_DECODED_PIXELS
 from photo_pipeline.imaging.decode.readers import gif, jpeg, profiles
-from photo_pipeline.stages import load
+from photo_pipeline.pipeline.stages import load
 from support.guides import with_presets
 from support.manual import DOCS, PACKAGE, PAGES, blocks, page, section
 
@@ -64,7 +64,7 @@ def test_every_example_of_a_watermark_protects_the_clean_pictures() -> None:
     pages = (text for name, text in PAGES.items() if name != "docs/reference/extending.md")
     examples = [example for text in pages for example in blocks("toml", text)]
     examples.append((DOCS / "example/presets.toml").read_text())
-    templates = [path.read_text() for path in PACKAGE.glob("tools/init_templates/presets.toml")]
+    templates = [path.read_text() for path in PACKAGE.glob("site/init_templates/presets.toml")]
     examples += [re.sub(r"(?m)^# (?=\S+ = |\[)", "", text) for text in templates]  # uncommented
     presets = [table for example in examples for table in tomllib.loads(example).values()]
     watermarked = [table for table in presets if isinstance(table, dict) and table.get("watermark")]
@@ -89,7 +89,7 @@ def test_the_page_states_the_qualities_of_sizes() -> None:
 
 def test_the_guides_extend_the_file_of_a_site_one_after_the_other() -> None:
     stages = {name: load(name) for name in PIPELINE}
-    text = (PACKAGE / "tools/init_templates/presets.toml").read_text()
+    text = (PACKAGE / "site/init_templates/presets.toml").read_text()
     for guide in ("build-an-app", "moderation", "text-in-pictures", "blurring"):
         for block in blocks("toml", page(f"guides/{guide}")):
             text = with_presets(text, block)

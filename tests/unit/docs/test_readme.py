@@ -4,8 +4,8 @@ import re
 
 import yaml
 
-from photo_pipeline.broker.topology import Names, build_topology
-from photo_pipeline.settings import SECTIONS
+from photo_pipeline.pipeline.broker.topology import Names, build_topology
+from photo_pipeline.runtime.settings import SECTIONS
 from support.manual import PAGES, blocks, page, section
 from support.paths import ROOT
 

@@ -4,8 +4,8 @@ import re
 
 import pytest
 
-from photo_pipeline.settings import PREFIX
-from photo_pipeline.tools.site.compose_files import OPTIONS, built_in_variables
+from photo_pipeline.runtime.settings import PREFIX
+from photo_pipeline.site.compose_files import OPTIONS, built_in_variables
 from support.manual import PAGES, blocks, first_cells, page, section
 from support.paths import ROOT
 

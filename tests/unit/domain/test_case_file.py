@@ -8,13 +8,18 @@ from typing import Any
 import pytest
 from rich.console import Console
 
-from photo_pipeline.domain.dead_letters.case_file import BODY_BYTES, CaseState, case_id, photo_id_of
-from photo_pipeline.domain.dead_letters.error_origin import fingerprint, origin_of
-from photo_pipeline.domain.messages import first_message
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.cli.remote.dead_letters.tables import print_list
+from photo_pipeline.domain.messages.bodies import first_message
+from photo_pipeline.domain.messages.dead_letters.case_file import (
+    BODY_BYTES,
+    CaseState,
+    case_id,
+    photo_id_of,
+)
+from photo_pipeline.domain.messages.dead_letters.error_origin import fingerprint, origin_of
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import Origin, UnexpectedError, UnreadableImageError
-from photo_pipeline.stages import load
-from photo_pipeline.tools.client.dead_letters.tables import print_list
+from photo_pipeline.pipeline.stages import load
 from support.fakes.dead_letters import died, make_case
 from support.pipeline import make_photo
 

@@ -2,11 +2,11 @@
 
 from datetime import timedelta
 
-from photo_pipeline.domain.claims import KEY, MAX_CLAIMS, OWNER, Claim, Claims, JobRef, only
 from photo_pipeline.domain.photo import TimelineEntry, utc_now
-from photo_pipeline.domain.privacy import hiding_claims
-from photo_pipeline.domain.removal.deletion_claims import deletion_claims
-from photo_pipeline.domain.status import EventType, PhotoStatus
+from photo_pipeline.domain.rules.privacy import hiding_claims
+from photo_pipeline.domain.rules.removal.deletion_claims import deletion_claims
+from photo_pipeline.domain.values.claims import KEY, MAX_CLAIMS, OWNER, Claim, Claims, JobRef, only
+from photo_pipeline.domain.values.status import EventType, PhotoStatus
 from support.pipeline import make_photo
 
 START = utc_now()

@@ -2,23 +2,23 @@
 
 from datetime import timedelta
 
-from photo_pipeline.domain.changes import (
+from photo_pipeline.domain.messages.bodies import latest_event, outcome_of_run
+from photo_pipeline.domain.photo import Photo, StageSlot, TimelineEntry, utc_now
+from photo_pipeline.domain.rules.changes import (
     Change,
     photo_done,
     stage_done,
     stage_started,
 )
-from photo_pipeline.domain.document import (
+from photo_pipeline.domain.rules.review_changes import decision_undone, photo_judged
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.status import VERDICT_EVENTS, EventType
+from photo_pipeline.domain.views.document import (
     MAX_CHANGES,
     MAX_DECISIONS,
     TimelineDocument,
     status_document,
 )
-from photo_pipeline.domain.messages import latest_event, outcome_of_run
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
-from photo_pipeline.domain.photo import Photo, StageSlot, TimelineEntry, utc_now
-from photo_pipeline.domain.review_changes import decision_undone, photo_judged
-from photo_pipeline.domain.status import VERDICT_EVENTS, EventType
 from support.pipeline import make_photo
 
 

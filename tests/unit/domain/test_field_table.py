@@ -4,7 +4,6 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import (
     Candidate,
     FormerOriginal,
@@ -14,13 +13,14 @@ from photo_pipeline.domain.photo import (
     StageSlot,
     utc_now,
 )
-from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
-from photo_pipeline.domain.provenance import Origin
-from photo_pipeline.domain.removal.trash import new_trash, photo_trashed, undeleted
-from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.status import ReplacementStatus, ReportKind, StageStatus
-from photo_pipeline.domain.texts.camera import Camera
-from photo_pipeline.domain.texts.fields import TextLayers
+from photo_pipeline.domain.rules.removal.trash import new_trash, photo_trashed, undeleted
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.pictures.edit import LastEdit, PhotoEdit
+from photo_pipeline.domain.values.provenance import Origin
+from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.status import ReplacementStatus, ReportKind, StageStatus
+from photo_pipeline.domain.values.texts.camera import Camera
+from photo_pipeline.domain.values.texts.fields import TextLayers
 from support.pipeline import STAGES, World, make_photo
 
 WORD = "quokka"

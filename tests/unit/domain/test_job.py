@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from photo_pipeline.domain.runs.job import (
+from photo_pipeline.domain.rules.runs.job import (
     ActivePhoto,
     JobAction,
     JobState,

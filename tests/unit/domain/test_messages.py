@@ -4,9 +4,7 @@ import json
 
 import pytest
 
-from photo_pipeline.domain import changes
-from photo_pipeline.domain.document import status_document
-from photo_pipeline.domain.messages import (
+from photo_pipeline.domain.messages.bodies import (
     OutcomeEvent,
     StatusEvent,
     StatusHint,
@@ -18,13 +16,15 @@ from photo_pipeline.domain.messages import (
     status_hint,
 )
 from photo_pipeline.domain.photo import Photo, Rendition, StageError, utc_now
-from photo_pipeline.domain.status import (
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.values.status import (
     PHOTO_TRANSITIONS,
     STAGE_TRANSITIONS,
     TERMINAL,
     PhotoStatus,
     StageStatus,
 )
+from photo_pipeline.domain.views.document import status_document
 from photo_pipeline.errors import MalformedMessageError
 from support.pipeline import make_photo
 

@@ -6,22 +6,29 @@ from typing import Any, cast
 import pytest
 from PIL import Image
 
-from photo_pipeline.domain import changes
-from photo_pipeline.domain.document import status_document
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, awaiting, decided, judged
 from photo_pipeline.domain.photo import DETECT, Photo, Report, StageSlot, utc_now
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.review_changes import decision_undone, photo_judged, photo_reported
-from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER
-from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.rules.review_changes import decision_undone, photo_judged, photo_reported
+from photo_pipeline.domain.rules.runs.reprocessing import rerun
+from photo_pipeline.domain.values.moderation import (
+    Gate,
+    Moderation,
+    Verdict,
+    awaiting,
+    decided,
+    judged,
+)
+from photo_pipeline.domain.values.stage import ORIGINAL, PLACEHOLDER
+from photo_pipeline.domain.values.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.domain.views.document import status_document
 from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.errors import DetectionUnavailableError, InvalidPresetError
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.pipeline.outbox import Outbox
+from photo_pipeline.pipeline.stages import detect, resize
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
-from photo_pipeline.stages import detect, resize
-from photo_pipeline.workflows.outbox import Outbox
+from photo_pipeline.runtime.metrics import Metrics
 from support.fakes.blobs import FakeBlobs
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, ProcessKilled

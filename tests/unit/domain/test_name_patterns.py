@@ -2,7 +2,7 @@
 
 import re
 
-from photo_pipeline.domain.search.name_patterns import MAX_QUERY_LENGTH, name_patterns
+from photo_pipeline.domain.values.search.name_patterns import MAX_QUERY_LENGTH, name_patterns
 
 MAX_PATTERN_BYTES = 16_384  # MongoDB's limit
 

@@ -6,25 +6,25 @@ import pytest
 from PIL import Image, ImageDraw
 from PIL.JpegImagePlugin import get_sampling
 
-from photo_pipeline.domain.document import status_document, unsigned
 from photo_pipeline.domain.photo import Photo, Rendition, StageSlot
-from photo_pipeline.domain.pictures.content_credentials import Credentials
-from photo_pipeline.domain.pictures.on_demand import (
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.resize import ResizeParameters
+from photo_pipeline.domain.rules.sizes.on_demand import (
     Size,
     SizedPicture,
     negotiated_picture,
     sized_picture,
 )
-from photo_pipeline.domain.pictures.size_sources import sources
-from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.presets.resize import ResizeParameters
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.sizes.size_sources import sources
+from photo_pipeline.domain.values.pictures.content_credentials import Credentials
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.domain.views.document import status_document, unsigned
 from photo_pipeline.imaging.containers.chunks import is_lossless_webp
-from photo_pipeline.transforms.resize import resize
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import Signer
-from photo_pipeline.worker.execution.stage_runner import with_slot
+from photo_pipeline.pipeline.transforms.resize import resize
+from photo_pipeline.pipeline.worker.execution.stage_runner import with_slot
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from support.hdr_photos import scene
 from support.paths import SAMPLES
 from support.pictures import save

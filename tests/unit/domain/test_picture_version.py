@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.document import picture_version, status_document
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import DETECT, Photo, StageSlot, utc_now
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.views.document import picture_version, status_document
 from photo_pipeline.domain.views.summary import summary
 from support.pipeline import World, resizable_photo
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from photo_pipeline.domain.provenance import (
+from photo_pipeline.domain.values.provenance import (
     data_mining_uri,
     is_reserved,
     make_origin,

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from photo_pipeline.domain.photo import CLOSED, Removal, Trash, utc_now
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.status import PhotoStatus
 from support.pipeline import make_photo
 
 SAVED = {"status": PhotoStatus.DONE}

@@ -5,11 +5,16 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from photo_pipeline.domain.dead_letters.case_file import CaseFile, CaseState
-from photo_pipeline.domain.dead_letters.replay import NotifyAgain, RunAgain, SendAgain, decide
-from photo_pipeline.domain.messages import WorkMessage, first_message
+from photo_pipeline.domain.messages.bodies import WorkMessage, first_message
+from photo_pipeline.domain.messages.dead_letters.case_file import CaseFile, CaseState
+from photo_pipeline.domain.messages.dead_letters.replay import (
+    NotifyAgain,
+    RunAgain,
+    SendAgain,
+    decide,
+)
 from photo_pipeline.domain.photo import Photo, StageSlot, utc_now
-from photo_pipeline.domain.status import PhotoStatus, StageStatus
+from photo_pipeline.domain.values.status import PhotoStatus, StageStatus
 from photo_pipeline.errors import (
     DeadLetterClosedError,
     DeadLetterObsoleteError,

@@ -4,13 +4,13 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.changes import photo_deleted
-from photo_pipeline.domain.messages import first_message
+from photo_pipeline.domain.messages.bodies import first_message
 from photo_pipeline.domain.photo import Photo, StageError, StageSlot, utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.domain.rules.changes import photo_deleted
+from photo_pipeline.domain.rules.runs.reprocessing import rerun
+from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import (
     NotFinishedError,
     PhotoDeletedError,

@@ -5,12 +5,12 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.changes import photo_edited
 from photo_pipeline.domain.photo import RESIZE, Candidate, StageSlot, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
-from photo_pipeline.domain.runs.replacing import with_candidate
-from photo_pipeline.domain.texts.capture_time import parse_capture_time, parse_device_time
-from photo_pipeline.domain.texts.fields import TextLayers
+from photo_pipeline.domain.rules.changes import photo_edited
+from photo_pipeline.domain.rules.runs.replacing import with_candidate
+from photo_pipeline.domain.values.texts.capture_time import parse_capture_time, parse_device_time
+from photo_pipeline.domain.values.texts.fields import TextLayers
 from photo_pipeline.imaging.metadata.items import join_keywords
 from photo_pipeline.imaging.metadata.sidecar import read_sidecars
 from photo_pipeline.imaging.metadata.xmp_packet import make_xmp

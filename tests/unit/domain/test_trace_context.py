@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from photo_pipeline.domain.trace_context import Trace, trace_of
+from photo_pipeline.domain.values.trace_context import Trace, trace_of
 
 PARENT = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 

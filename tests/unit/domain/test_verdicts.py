@@ -5,8 +5,12 @@ import itertools
 
 import pytest
 
-from photo_pipeline.domain import verdicts
-from photo_pipeline.domain.moderation import (
+from photo_pipeline.domain.photo import Report, StageSlot, utc_now
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.rules import verdicts
+from photo_pipeline.domain.rules.reports import Reports
+from photo_pipeline.domain.rules.review_changes import photo_judged
+from photo_pipeline.domain.values.moderation import (
     DoubtfulLabel,
     Flag,
     Gate,
@@ -14,11 +18,7 @@ from photo_pipeline.domain.moderation import (
     Verdict,
     only_lacks_check,
 )
-from photo_pipeline.domain.photo import Report, StageSlot, utc_now
-from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.reports import Reports
-from photo_pipeline.domain.review_changes import photo_judged
-from photo_pipeline.domain.status import EventType, StageStatus
+from photo_pipeline.domain.values.status import EventType, StageStatus
 from support.pipeline import make_photo
 
 # A column is the verdict before. A photo with "none" has no gate, and all others have the gate

@@ -2,17 +2,17 @@
 
 import pytest
 
-from photo_pipeline.domain.document import placeholder
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.pictures.edit import LastEdit, PhotoEdit
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.presets.visibility import Access, Restriction
-from photo_pipeline.domain.stage import EDITED, Picture
-from photo_pipeline.settings import read_settings
-from photo_pipeline.stages import load_all
-from photo_pipeline.tools.check.processing import check_presets
-from photo_pipeline.worker.execution.stage_runner import make_rendition, with_slot
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.pictures.edit import LastEdit, PhotoEdit
+from photo_pipeline.domain.values.stage import EDITED, Picture
+from photo_pipeline.domain.views.document import placeholder
+from photo_pipeline.pipeline.stages import load_all
+from photo_pipeline.pipeline.worker.execution.stage_runner import make_rendition, with_slot
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.site.check.processing import check_presets
 from support.pipeline import make_photo
 
 

@@ -15,18 +15,18 @@ from photo_pipeline.detectors import faces_to_blur
 from photo_pipeline.detectors.faces import FACES
 from photo_pipeline.detectors.faces_to_blur import THOROUGH, THOROUGH_FACES, faces_to_hide
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
-from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.stage import ORIGINAL, PLACEHOLDER, Box, Output
+from photo_pipeline.domain.values.stage import ORIGINAL, PLACEHOLDER, Box, Output
+from photo_pipeline.domain.views.document import status_document
 from photo_pipeline.errors import BlurUnavailableError, InvalidPresetError
 from photo_pipeline.imaging.blur import hide
 from photo_pipeline.imaging.checks.difference import ssim
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.modes import on_grey
-from photo_pipeline.stages import load
-from photo_pipeline.stages.detect import STAGE, DetectParameters, detect
-from photo_pipeline.stages.resize import ResizeParameters, resize
-from photo_pipeline.stages.watermark import WatermarkParameters, watermark
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.pipeline.stages.detect import STAGE, DetectParameters, detect
+from photo_pipeline.pipeline.stages.resize import ResizeParameters, resize
+from photo_pipeline.pipeline.stages.watermark import WatermarkParameters, watermark
 from support.paths import ROOT
 from support.pictures import gaussian_noise, raw_png, save
 from support.pipeline import make_photo

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from PIL import Image, ImageDraw
 
-from photo_pipeline.domain.stage import Box
+from photo_pipeline.domain.values.stage import Box
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.resize.crop import WHOLE, crop_region, shown_share, without_cutting
 from photo_pipeline.imaging.resize.saliency import saliency, saliency_profile

@@ -8,8 +8,8 @@ import numpy as np
 import pytest
 from PIL import Image, ImageDraw, ImageOps
 
-from photo_pipeline.domain.receipt import UNLIKE, FidelityReceipt, PrivacyReceipt, Receipt
-from photo_pipeline.domain.stage import Picture
+from photo_pipeline.domain.values.receipt import UNLIKE, FidelityReceipt, PrivacyReceipt, Receipt
+from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.errors import FidelityViolationError
 from photo_pipeline.imaging.checks import fidelity as module
 from photo_pipeline.imaging.checks.ciede2000 import ciede2000

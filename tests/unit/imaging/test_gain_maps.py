@@ -12,15 +12,15 @@ import pytest
 from PIL import Image
 from pillow_heif import from_pillow
 
-from photo_pipeline.domain.stage import ORIGINAL, Output
+from photo_pipeline.domain.values.stage import ORIGINAL, Output
 from photo_pipeline.imaging.checks.fidelity import Made, Reference
 from photo_pipeline.imaging.checks.receipts import Expected, receipts
 from photo_pipeline.imaging.gain_map.container import joined, split
 from photo_pipeline.imaging.gain_map.metadata import GainMapMetadata
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
-from photo_pipeline.stages.detect import DetectParameters, detect
-from photo_pipeline.stages.resize import ResizeParameters, resize
-from photo_pipeline.stages.watermark import WatermarkParameters, check, watermark
+from photo_pipeline.pipeline.stages.detect import DetectParameters, detect
+from photo_pipeline.pipeline.stages.resize import ResizeParameters, resize
+from photo_pipeline.pipeline.stages.watermark import WatermarkParameters, check, watermark
 from support.hdr_photos import (
     HDRGM,
     NUMBERS,

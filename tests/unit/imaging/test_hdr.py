@@ -16,15 +16,15 @@ import pytest
 from PIL import Image, ImageCms
 from pillow_heif import from_pillow
 
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.imaging.cielab import LINEAR
 from photo_pipeline.imaging.decode.animation import open_frames
 from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import SRGB_PROFILE, hdr_transfer
 from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.imaging.decode.opening import open_noted, open_upright
-from photo_pipeline.stages.resize import ResizeParameters, resize
+from photo_pipeline.pipeline.stages.resize import ResizeParameters, resize
 from support.hdr_photos import SIZE, brightest, scene, shown_light, spot, stored_gain_map
 from support.pictures import save
 

@@ -11,7 +11,7 @@ from PIL import Image, ImageChops, ImageDraw, ImageOps
 
 from bench.likeness import psnr
 from photo_pipeline.domain.presets.encoding import Encoding
-from photo_pipeline.domain.stage import Picture
+from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.errors import FidelityViolationError, PrivacyViolationError
 from photo_pipeline.imaging.containers.jpeg_segments import EOI, segments, segments_of_changed
 from photo_pipeline.imaging.decode.jpeg.strips import Strips, strips
@@ -21,7 +21,7 @@ from photo_pipeline.imaging.metadata.file_metadata import read_metadata
 from photo_pipeline.imaging.watermark import marking
 from photo_pipeline.imaging.watermark.jpeg_splice import McuRows, open_rows, with_rows
 from photo_pipeline.imaging.watermark.marking import MarkedRows, mark_all, mark_rows
-from photo_pipeline.stages.watermark import WatermarkParameters, check, looks, watermark
+from photo_pipeline.pipeline.stages.watermark import WatermarkParameters, check, looks, watermark
 from support.paths import SAMPLES
 from support.pictures import save
 

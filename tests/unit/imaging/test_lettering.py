@@ -25,7 +25,7 @@ from photo_pipeline.imaging.watermark.lettering import (
     needs_shaping,
 )
 from photo_pipeline.imaging.watermark.personal import wrap
-from photo_pipeline.stages.watermark import STAGE, WatermarkParameters
+from photo_pipeline.pipeline.stages.watermark import STAGE, WatermarkParameters
 from support import noto
 
 FOLDER = files("photo_pipeline.imaging.watermark").joinpath("fonts")
@@ -246,8 +246,8 @@ def test_confined_process_draws_with_installed_fonts() -> None:
     program = f"""
 from pathlib import Path
 from photo_pipeline.imaging.watermark import font_files, personal, style
-from photo_pipeline.stages.watermark import STAGE
-from photo_pipeline.worker.sandbox.barrier import confine
+from photo_pipeline.pipeline.stages.watermark import STAGE
+from photo_pipeline.pipeline.worker.sandbox.barrier import confine
 font_files.NOTO_FOLDER = Path({str(noto.FONTS)!r})
 STAGE.warm()
 confine()

@@ -11,8 +11,8 @@ from unittest.mock import patch
 
 import pytest
 
-from photo_pipeline.settings import Settings, read_settings
-from photo_pipeline.settings.sections import SECTIONS
+from photo_pipeline.runtime.settings import Settings, read_settings
+from photo_pipeline.runtime.settings.sections import SECTIONS
 from support.paths import ROOT
 
 MY_SECRET = "mine" * 8

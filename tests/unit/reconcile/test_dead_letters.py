@@ -7,16 +7,16 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.broker.deliveries import Delivery, Settlement
-from photo_pipeline.domain.dead_letters.case_file import CaseFile, CaseState
-from photo_pipeline.domain.messages import DryRunMessage, DryRunResponse, first_message
+from photo_pipeline.domain.messages.bodies import DryRunMessage, DryRunResponse, first_message
+from photo_pipeline.domain.messages.dead_letters.case_file import CaseFile, CaseState
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.trace_context import Trace
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.errors import StoreUnavailableError, UnreadableImageError
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.pipeline.broker.deliveries import Delivery, Settlement
+from photo_pipeline.pipeline.worker.dry_run import DryRuns
 from photo_pipeline.reconcile.dead_letters import DeadLetterRecorder
-from photo_pipeline.worker.dry_run import DryRuns
+from photo_pipeline.runtime.metrics import Metrics
 from support.fakes.dead_letters import FakeDeadLetters, died
 from support.fakes.publisher import DeadLetter
 from support.pipeline import TRACE, World, make_photo

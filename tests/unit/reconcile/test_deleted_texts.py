@@ -9,13 +9,13 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.broker.deliveries import Delivery
-from photo_pipeline.domain.changes import photo_deleted, photo_done, photo_edited
-from photo_pipeline.domain.dead_letters.case_file import CaseFile
-from photo_pipeline.domain.messages import outcome_event
+from photo_pipeline.domain.messages.bodies import outcome_event
+from photo_pipeline.domain.messages.dead_letters.case_file import CaseFile
 from photo_pipeline.domain.photo import Erasure, Photo, utc_now
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.changes import photo_deleted, photo_done, photo_edited
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
+from photo_pipeline.pipeline.broker.deliveries import Delivery
 from photo_pipeline.reconcile import outbox
 from photo_pipeline.reconcile.dead_letters import DeadLetterRecorder
 from photo_pipeline.reconcile.deleted_texts import FULL_SCAN_INTERVAL, DeletedTexts

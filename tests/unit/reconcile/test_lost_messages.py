@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.broker.queue_counts import QueueCount
-from photo_pipeline.domain import changes
-from photo_pipeline.domain.messages import outcome_of_run
+from photo_pipeline.domain.messages.bodies import outcome_of_run
 from photo_pipeline.domain.photo import Photo, Position, StageSlot, utc_now
-from photo_pipeline.domain.status import PhotoStatus, StageStatus
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.values.status import PhotoStatus, StageStatus
 from photo_pipeline.errors import BlobUnavailableError, BrokerUnavailableError, UnreadableImageError
+from photo_pipeline.pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.reconcile import lost_messages
 from photo_pipeline.reconcile.lost_messages import (
     MARGIN_S,

@@ -14,12 +14,12 @@ from photo_pipeline.domain.photo import (
     Trash,
     utc_now,
 )
-from photo_pipeline.domain.removal.trash import photo_trashed
-from photo_pipeline.domain.status import PhotoStatus, ReplacementStatus
+from photo_pipeline.domain.rules.removal.trash import photo_trashed
+from photo_pipeline.domain.values.status import PhotoStatus, ReplacementStatus
 from photo_pipeline.reconcile.orphaned_files import sweep
 from photo_pipeline.reconcile.retained_files import remove_archived
+from photo_pipeline.storage.operations.file_removal import remove_deleted
 from photo_pipeline.storage.upload_records import upload_record_key
-from photo_pipeline.workflows.file_removal import remove_deleted
 from support.pipeline import World, make_photo
 from support.renditions import slot_with
 

@@ -10,28 +10,28 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.broker.deliveries import Delivery
-from photo_pipeline.broker.topology import Names
-from photo_pipeline.domain.dead_letters.attention import (
+from photo_pipeline.domain.messages.dead_letters.attention import (
     DAMAGED_UPLOAD_CODES,
     MAX_DAMAGED_PER_HOUR,
     MAX_DAMAGED_SHARE,
 )
-from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseState
-from photo_pipeline.domain.dead_letters.error_origin import fingerprint
+from photo_pipeline.domain.messages.dead_letters.case_file import CaseEntry, CaseState
+from photo_pipeline.domain.messages.dead_letters.error_origin import fingerprint
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import Origin
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.pipeline.broker.deliveries import Delivery
+from photo_pipeline.pipeline.broker.topology import Names
 from photo_pipeline.reconcile.dead_letters import DeadLetterRecorder
 from photo_pipeline.reconcile.open_dead_letters import OpenDeadLetters
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.finding import failed, ok
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.site.check.dead_letters import dead_letter_findings
+from photo_pipeline.site.check.running import running_findings
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.tools.check.dead_letters import dead_letter_findings
-from photo_pipeline.tools.check.finding import failed, ok
-from photo_pipeline.tools.check.running import running_findings
 from support.api import api_over
 from support.fakes.dead_letters import FakeDeadLetters, died, make_case
 from support.paths import ROOT

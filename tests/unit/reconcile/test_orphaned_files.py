@@ -9,13 +9,13 @@ from uuid import UUID
 import pytest
 import structlog
 
-from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.photo import Photo, created_at, new_photo_id, utc_now
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.changes import photo_deleted
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import BlobUnavailableError
-from photo_pipeline.metrics import Metrics
 from photo_pipeline.reconcile import orphaned_files
 from photo_pipeline.reconcile.orphaned_files import AGE, AGE_UNKNOWN, sweep, sweep_task
+from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import _SIZES, IDENTITIES, SHARDS, original_key, rendition_key
 from photo_pipeline.storage.local.files import FileBlobs

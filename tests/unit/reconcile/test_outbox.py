@@ -6,18 +6,18 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from photo_pipeline.domain.changes import photo_deleted
-from photo_pipeline.domain.messages import WorkMessage, first_message
+from photo_pipeline.domain.messages.bodies import WorkMessage, first_message
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.rules.changes import photo_deleted
 from photo_pipeline.errors import (
     BrokerUnavailableError,
     StorageDownError,
     StoreUnavailableError,
     WrongStorageError,
 )
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.pipeline.outbox import dispatch
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
-from photo_pipeline.workflows.outbox import dispatch
+from photo_pipeline.runtime.metrics import Metrics
 from support.fakes.blobs import FakeBlobs
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import FaultInjector, ProcessKilled

@@ -7,9 +7,9 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from photo_pipeline.domain.dead_letters.case_file import CaseFile, CaseState
+from photo_pipeline.domain.messages.dead_letters.case_file import CaseFile, CaseState
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.reconcile.superseded_cases import BOOKMARK, SupersededCases
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark

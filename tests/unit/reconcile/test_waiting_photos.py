@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from photo_pipeline.domain.photo import Position, utc_now
-from photo_pipeline.domain.status import StageStatus
-from photo_pipeline.metrics import Metrics
+from photo_pipeline.domain.values.status import StageStatus
+from photo_pipeline.pipeline.worker.pauses import Pauses
 from photo_pipeline.reconcile.waiting_photos import measure_waiting
-from photo_pipeline.worker.pauses import Pauses
+from photo_pipeline.runtime.metrics import Metrics
 from support.fakes.stores import FakeStagePauses
 from support.mongo_stores import RealPhotos
 from support.pipeline import make_photo

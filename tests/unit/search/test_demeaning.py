@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from photo_pipeline.domain.search.vectors import DIMENSIONS
+from photo_pipeline.domain.rules.vectors import DIMENSIONS
 from photo_pipeline.search.demeaning import is_demeaning
 
 NEUTRAL = np.zeros(DIMENSIONS, np.float32)

@@ -8,10 +8,10 @@ from datetime import datetime, timedelta
 import numpy as np
 import pytest
 
-from photo_pipeline.domain.search.messages import Hit
-from photo_pipeline.domain.search.vectors import DIMENSIONS
+from photo_pipeline.domain.messages.search import Hit
+from photo_pipeline.domain.rules.vectors import DIMENSIONS
 from photo_pipeline.errors import SearchUnavailableError, StoreUnavailableError
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.search import index as index_module
 from photo_pipeline.search.index import VectorIndex
 from photo_pipeline.search.live_index import LiveIndex

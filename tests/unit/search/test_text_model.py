@@ -8,8 +8,8 @@ import pytest
 
 from photo_pipeline.detectors.models import TEXT_MODELS
 from photo_pipeline.errors import SearchUnavailableError
-from photo_pipeline.model_download.download import OnChange
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.pipeline.model_download.download import OnChange
+from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.search.text_model import TextModelProcess
 from photo_pipeline.search.vector_math import as_array
 from support.waiting import DEADLINE_S, until

@@ -7,13 +7,13 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
+from photo_pipeline.embedded.seaweedfs import CREDENTIALS
 from photo_pipeline.errors import StorageDownError
-from photo_pipeline.settings.s3_url import S3Url
+from photo_pipeline.runtime.settings.s3_url import S3Url
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.s3.connection import S3Folder
 from photo_pipeline.storage.s3.versions import Versions
-from photo_pipeline.tools.embedded.seaweedfs import CREDENTIALS
 
 FOLDER = "originals/ab/photo-1"
 KEY = f"{FOLDER}/a.jpg"

@@ -3,7 +3,7 @@
 import re
 from importlib.resources import files
 
-from photo_pipeline.tools.submit.sources.skipping import SUFFIXES
+from photo_pipeline.cli.submit.sources.skipping import SUFFIXES
 
 
 def test_web_ui_and_submit_accept_the_same_extensions() -> None:

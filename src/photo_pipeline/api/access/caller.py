@@ -17,11 +17,11 @@ from typing import TYPE_CHECKING, Final
 
 from photo_pipeline.api.access.api_keys.key_limits import UNLIMITED, KeyLimits
 from photo_pipeline.api.access.end_users.permissions import EndUser
-from photo_pipeline.domain.actor import Actor
-from photo_pipeline.text.user_input import parse_word, split_list
+from photo_pipeline.domain.values.actor import Actor
+from photo_pipeline.runtime.text.user_input import parse_word, split_list
 
 if TYPE_CHECKING:  # the commands for keys start faster without the status document
-    from photo_pipeline.domain.shares import Share
+    from photo_pipeline.domain.rules.shares import Share
 
 
 class Scope(StrEnum):

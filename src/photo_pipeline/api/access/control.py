@@ -41,10 +41,10 @@ from photo_pipeline.api.access.shares import (
     share_caller,
     share_id_of,
 )
-from photo_pipeline.domain.names import SHARE_PREFIX, VISITOR
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.shares import Share
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.domain.values.names import SHARE_PREFIX, VISITOR
+from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.errors import (
     AccessError,
     InvalidSignatureError,
@@ -53,12 +53,12 @@ from photo_pipeline.errors import (
     SignatureExpiredError,
     StoreUnavailableError,
 )
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.problems import ERROR_DETAIL, filtering_json
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.http.problems import ERROR_DETAIL, filtering_json
+from photo_pipeline.runtime.text.user_input import find_word
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import SIGNATURE
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
-from photo_pipeline.text.user_input import find_word
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import SIGNATURE
 
 log = structlog.get_logger()
 

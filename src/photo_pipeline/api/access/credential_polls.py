@@ -14,7 +14,7 @@ from typing import Any, Final
 from aiohttp import web
 
 from photo_pipeline.api.access.api_keys.keys import ApiKey, Keyring
-from photo_pipeline.running.poller import SharedPoller
+from photo_pipeline.runtime.poller import SharedPoller
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 from photo_pipeline.storage.stores import Stores
 

@@ -13,9 +13,9 @@ from aiohttp import hdrs, web
 
 from photo_pipeline.api.http.host_names import HostNames, own_host_names
 from photo_pipeline.errors import ForeignHostError, SettingsError, StoreUnavailableError
-from photo_pipeline.http.addresses import is_loopback, leads_to_other_machine
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.settings import Settings
+from photo_pipeline.runtime.http.addresses import is_loopback, leads_to_other_machine
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.settings import Settings
 from photo_pipeline.storage.mongo.client import READINESS_S, TIMEOUT_MS
 from photo_pipeline.storage.mongo.installation.protected_url import ProtectedUrl
 

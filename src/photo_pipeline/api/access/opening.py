@@ -9,8 +9,8 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.keyless import KeylessAccess, serving_without_keys
 from photo_pipeline.api.access.proxies import TrustedProxies, parse_group_scopes
 from photo_pipeline.errors import reading_setting
-from photo_pipeline.running.health.checks import Health
-from photo_pipeline.settings import AccessSettings
+from photo_pipeline.runtime.health.checks import Health
+from photo_pipeline.runtime.settings import AccessSettings
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 
 

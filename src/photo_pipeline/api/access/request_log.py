@@ -2,8 +2,8 @@
 
 from aiohttp import web
 
-from photo_pipeline.domain.actor import Actor
-from photo_pipeline.http.middleware import LOG_FIELDS
+from photo_pipeline.domain.values.actor import Actor
+from photo_pipeline.runtime.http.middleware import LOG_FIELDS
 
 
 def log_actor(request: web.Request, actor: Actor) -> None:

@@ -7,8 +7,8 @@ from aiohttp import web
 from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import Keyring, digest_of
 from photo_pipeline.api.access.caller import Caller, Scope
-from photo_pipeline.domain.names import VISITOR
-from photo_pipeline.domain.shares import Share
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.domain.values.names import VISITOR
 from photo_pipeline.storage.mongo.access.credentials import SHARE_ID_DIGITS, MongoShares
 
 SHARES: Final = web.AppKey("shares", MongoShares)

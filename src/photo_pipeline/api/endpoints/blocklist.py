@@ -19,7 +19,7 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import PhotoPageQuery, page_response, read_page
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.removal.blocklist import (
+from photo_pipeline.domain.rules.removal.blocklist import (
     MAX_BLOCKED,
     MAX_LABEL,
     BlocklistEntry,
@@ -28,13 +28,13 @@ from photo_pipeline.domain.removal.blocklist import (
     Likeness,
     listed_picture,
 )
-from photo_pipeline.domain.removal.fingerprint import Fingerprint
-from photo_pipeline.domain.removal.takedowns import unblocking_of
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import read_body, read_query
+from photo_pipeline.domain.rules.removal.takedowns import unblocking_of
+from photo_pipeline.domain.values.pictures.fingerprint import Fingerprint
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import read_body, read_query
 from photo_pipeline.storage.inventory import is_photo_id
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
-from photo_pipeline.workflows.takedowns import try_to_record
+from photo_pipeline.storage.operations.takedowns import try_to_record
 
 log = structlog.get_logger()
 

@@ -26,7 +26,7 @@ from photo_pipeline.api.http.static_files import (
     read_file,
 )
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
 
 CSP: Final = page_policy(
     styles="'self' 'unsafe-inline'",  # Swagger UI sets style attributes

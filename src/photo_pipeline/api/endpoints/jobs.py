@@ -32,18 +32,24 @@ from photo_pipeline.api.services.search.photo_choice import (
     term_names,
 )
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.runs.confirmation import (
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.rules.runs.confirmation import (
     UNDO_TERMS,
     may_replace_any_preset,
     may_select_all,
     may_undo_too_much,
 )
-from photo_pipeline.domain.runs.job import FAILED_IN_A_ROW, JobAction, JobState, StoredJob
-from photo_pipeline.domain.runs.reprocessing import PlannedPreset, RerunPlan, stage_named
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import BODY_BYTES, OneOf, matching, read_body, read_query
+from photo_pipeline.domain.rules.runs.job import FAILED_IN_A_ROW, JobAction, JobState, StoredJob
+from photo_pipeline.domain.rules.runs.reprocessing import PlannedPreset, RerunPlan, stage_named
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import (
+    BODY_BYTES,
+    OneOf,
+    matching,
+    read_body,
+    read_query,
+)
 
 log = structlog.get_logger()
 

@@ -20,16 +20,20 @@ from photo_pipeline.api.services.erasure import start_owner_erasure
 from photo_pipeline.api.services.job_document import JobDocument
 from photo_pipeline.api.services.owner_limits import wait_for_uploads
 from photo_pipeline.api.uploading.fields import parse_credit
-from photo_pipeline.domain.owners import MAX_NAME_LENGTH, OwnerId, StoredOwner, parse_owner
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.search.name_patterns import MAX_QUERY_LENGTH
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import MAX_VALUES, read_body, read_query
+from photo_pipeline.domain.values.owners import MAX_NAME_LENGTH, OwnerId, StoredOwner, parse_owner
+from photo_pipeline.domain.values.search.name_patterns import MAX_QUERY_LENGTH
 from photo_pipeline.imaging.decode.probe import probe
 from photo_pipeline.imaging.watermark.logo import MAX_LOGO_BYTES, MAX_LOGO_PIXELS
-from photo_pipeline.settings import MIB
-from photo_pipeline.settings.field_types import Bytes
-from photo_pipeline.workflows.takedowns import record_ban, record_owner_erasure, unless_unavailable
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import MAX_VALUES, read_body, read_query
+from photo_pipeline.runtime.settings import MIB
+from photo_pipeline.runtime.settings.field_types import Bytes
+from photo_pipeline.storage.operations.takedowns import (
+    record_ban,
+    record_owner_erasure,
+    unless_unavailable,
+)
 
 MAX_QUOTA: Final = 2**53  # the largest integer that every JSON parser reads exactly
 MAX_LISTED_UPLOADS: Final = 100

@@ -13,11 +13,11 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_CACHE, PHOTOS
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.long_values import map_texts
 from photo_pipeline.domain.presets.preset import Preset, Serve
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.text.user_input import find_word
+from photo_pipeline.domain.values.moderation import Gate
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.text.user_input import find_word
 
 MAX_TEXT_LENGTH: Final = 200  # a longer text is data, such as a logo in base64
 

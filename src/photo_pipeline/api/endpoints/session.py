@@ -24,8 +24,8 @@ from photo_pipeline.api.contract.parts import NO_STORE, SESSION, header, json_bo
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import BODY_BYTES, read_body
 from photo_pipeline.storage.mongo.access.credentials import SESSION_LIFETIME
 
 

@@ -15,14 +15,14 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OWNERS, in_path, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.names import SHARE_PREFIX, VISITOR
-from photo_pipeline.domain.owners import MAX_OWNER_BYTES, OwnerId
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.shares import SHARE_VIEWS, Share
-from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body
-from photo_pipeline.settings.field_types import Seconds
+from photo_pipeline.domain.rules.shares import SHARE_VIEWS, Share
+from photo_pipeline.domain.values.names import SHARE_PREFIX, VISITOR
+from photo_pipeline.domain.values.owners import MAX_OWNER_BYTES, OwnerId
+from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import BODY_BYTES, OneOf, read_body
+from photo_pipeline.runtime.settings.field_types import Seconds
 
 _DAY_S: Final = 86_400
 DEFAULT_LIFETIME_S: Final = 30 * _DAY_S

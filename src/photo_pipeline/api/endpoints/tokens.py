@@ -21,11 +21,11 @@ from photo_pipeline.api.uploading.fields import FIELD_BYTES
 from photo_pipeline.api.uploading.form import presets_in_query
 from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.sender import Sender
-from photo_pipeline.domain.owners import MAX_OWNER_BYTES, OwnerId
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import BODY_BYTES, OneOf, read_body
-from photo_pipeline.settings.field_types import Seconds
+from photo_pipeline.domain.values.owners import MAX_OWNER_BYTES, OwnerId
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import BODY_BYTES, OneOf, read_body
+from photo_pipeline.runtime.settings.field_types import Seconds
 from photo_pipeline.storage.mongo.access.credentials import StoredToken
 
 DEFAULT_LIFETIME_S: Final = 3600

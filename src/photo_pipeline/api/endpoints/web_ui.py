@@ -29,8 +29,8 @@ from photo_pipeline.api.http.static_files import (
 )
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.languages import label_names, languages
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.text.locales import LABELS
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.text.locales import LABELS
 
 _IMG_SRC: Final = "'self' blob: data:"  # upload previews use "blob:", placeholders use "data:"
 

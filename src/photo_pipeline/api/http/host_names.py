@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from typing import Final
 from urllib.parse import urlsplit
 
-from photo_pipeline.http.addresses import is_ip_address
-from photo_pipeline.settings import HttpSettings
-from photo_pipeline.text.user_input import split_list
+from photo_pipeline.runtime.http.addresses import is_ip_address
+from photo_pipeline.runtime.settings import HttpSettings
+from photo_pipeline.runtime.text.user_input import split_list
 
 _LOCAL_SUFFIXES: Final = (".local", ".internal", ".home.arpa")
 """These are reserved, so no web site can use them (RFC 6762; ICANN, July 2024; RFC 8375)."""

@@ -14,8 +14,8 @@ from aiohttp import hdrs, web
 from aiohttp.typedefs import Handler
 
 from photo_pipeline.errors import ForeignOriginError
-from photo_pipeline.http.cache_policy import TAG_HEADERS
-from photo_pipeline.http.middleware import REQUEST_ID
+from photo_pipeline.runtime.http.cache_policy import TAG_HEADERS
+from photo_pipeline.runtime.http.middleware import REQUEST_ID
 
 log = structlog.get_logger()
 

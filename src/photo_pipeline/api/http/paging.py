@@ -10,9 +10,9 @@ from urllib.parse import urlencode
 from aiohttp import hdrs, web
 from pydantic import BaseModel, BeforeValidator, Field, WithJsonSchema
 
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import WHOLE_NUMBER, matching
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import WHOLE_NUMBER, matching
 
 DEFAULT_PAGE: Final = 50
 MAX_PAGE: Final = 200

@@ -8,7 +8,7 @@ from typing import Final
 from aiohttp import hdrs, web
 from aiohttp.helpers import ETag
 
-from photo_pipeline.http.cache_policy import CachePolicy, with_policy
+from photo_pipeline.runtime.http.cache_policy import CachePolicy, with_policy
 
 IMMUTABLE: Final = CachePolicy(shared=True, max_age_s=365 * 86_400, immutable=True)
 REVALIDATE: Final = CachePolicy(shared=True)

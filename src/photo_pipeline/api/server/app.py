@@ -28,14 +28,14 @@ from photo_pipeline.api.server.recovery_guard import require_recovery
 from photo_pipeline.api.server.routes import routes, rules
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER, UploadLimiter
-from photo_pipeline.http.addresses import local_url
-from photo_pipeline.http.cache_policy import make_private_by_default, set_tag_headers
-from photo_pipeline.http.listening import listen
-from photo_pipeline.http.middleware import METRICS, observe, set_common_headers
-from photo_pipeline.http.path_prefix import PUBLIC_URL, PrefixedRoutes
-from photo_pipeline.running.health.server import HEALTH
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
+from photo_pipeline.runtime.health.server import HEALTH
+from photo_pipeline.runtime.http.addresses import local_url
+from photo_pipeline.runtime.http.cache_policy import make_private_by_default, set_tag_headers
+from photo_pipeline.runtime.http.listening import listen
+from photo_pipeline.runtime.http.middleware import METRICS, observe, set_common_headers
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL, PrefixedRoutes
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.urls.public_url import UNKNOWN, PublicUrl
 
 log = structlog.get_logger()
 

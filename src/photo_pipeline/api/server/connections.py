@@ -6,8 +6,8 @@ from typing import Final, Never
 from aiohttp import web
 from aiohttp.typedefs import Handler
 
-from photo_pipeline.running.periodic import align_to_tick
-from photo_pipeline.settings import MIB
+from photo_pipeline.runtime.periodic import align_to_tick
+from photo_pipeline.runtime.settings import MIB
 
 FIRST_REQUEST_S: Final = 30.0
 """The first request's headers must arrive within this time. aiohttp only has a keep-alive timeout

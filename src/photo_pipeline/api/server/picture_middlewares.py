@@ -13,7 +13,7 @@ from photo_pipeline.api.endpoints.pictures.finding import will_have_rendition
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.pictures.served_photos import NEEDS_PRIMARY
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
-from photo_pipeline.http.path_prefix import PUBLIC_URL, public_path
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL, public_path
 
 _PICTURE_RULES: Final = {
     endpoint.handler: endpoint.access

@@ -7,7 +7,7 @@ from aiohttp import web
 
 from photo_pipeline.api.access.rules import Rule
 from photo_pipeline.api.contract.endpoint import Endpoint
-from photo_pipeline.http.path_prefix import with_slashes
+from photo_pipeline.runtime.http.path_prefix import with_slashes
 
 
 def routes(endpoints: Sequence[Endpoint]) -> list[web.RouteDef]:

@@ -16,22 +16,22 @@ from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.api.streaming.throughput import StageThroughput
-from photo_pipeline.broker.publisher import Publisher
-from photo_pipeline.broker.queue_counts import QueueCount
-from photo_pipeline.broker.topology import Names, Topology
-from photo_pipeline.domain.messages import DryRunMessage, DryRunResponse
+from photo_pipeline.domain.messages.bodies import DryRunMessage, DryRunResponse
+from photo_pipeline.domain.messages.search import AskSearch
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.presets.plans import Plans
-from photo_pipeline.domain.search.messages import AskSearch
-from photo_pipeline.domain.trace_context import Trace
-from photo_pipeline.metrics import Metrics
-from photo_pipeline.running.health.checks import Health
-from photo_pipeline.settings import Settings
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.values.trace_context import Trace
+from photo_pipeline.pipeline.broker.publisher import Publisher
+from photo_pipeline.pipeline.broker.queue_counts import QueueCount
+from photo_pipeline.pipeline.broker.topology import Names, Topology
+from photo_pipeline.pipeline.outbox import Outbox, RemoveDeadMessages
+from photo_pipeline.runtime.health.checks import Health
+from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.runtime.settings import Settings
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.blobs import Blobs, PictureLinks
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
 from photo_pipeline.storage.stores import ScopedStores, Stores
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.workflows.outbox import Outbox, RemoveDeadMessages
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

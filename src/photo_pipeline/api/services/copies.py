@@ -4,11 +4,11 @@ from collections.abc import AsyncIterator, Sequence
 
 import structlog
 
-from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.runs.job import JobAction, Rejection, StoredJob
-from photo_pipeline.domain.runs.reprocessing import RerunPlan
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.rules.runs.job import JobAction, Rejection, StoredJob
+from photo_pipeline.domain.rules.runs.reprocessing import RerunPlan
+from photo_pipeline.domain.values.actor import Actor
+from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.storage.photos import Photos, Selection
 from photo_pipeline.storage.stores import Stores
 

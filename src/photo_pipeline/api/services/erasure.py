@@ -1,13 +1,13 @@
 """Start the jobs that erase an owner or a photo."""
 
 from photo_pipeline.api.services.owner_limits import wait_for_uploads
-from photo_pipeline.domain.actor import Actor
-from photo_pipeline.domain.owners import owner_hash
-from photo_pipeline.domain.runs.job import JobState, StoredJob
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.runs.job import JobState, StoredJob
+from photo_pipeline.domain.values.actor import Actor
+from photo_pipeline.domain.values.owners import owner_hash
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.storage.operations.erasing import add_erasure_job, erase_one_photo
 from photo_pipeline.storage.photos import Selection
 from photo_pipeline.storage.stores import ScopedStores
-from photo_pipeline.workflows.erasing import add_erasure_job, erase_one_photo
 
 
 async def start_owner_erasure(owner: str, stores: ScopedStores, actor: Actor) -> StoredJob:

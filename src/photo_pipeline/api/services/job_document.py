@@ -8,7 +8,7 @@ from pydantic import BaseModel, Field
 from photo_pipeline.api.services.search.photo_choice import SHOWN_IDS
 from photo_pipeline.api.services.search.photo_query import ambiguous_words_field
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.runs.job import JobAction, JobState, StoredJob
+from photo_pipeline.domain.rules.runs.job import JobAction, JobState, StoredJob
 
 
 class JobDocument(BaseModel):

@@ -15,9 +15,9 @@ from photo_pipeline.api.services.search.photo_choice import (
     refuse_dropped_signs,
     sole_job_in,
 )
-from photo_pipeline.domain.claims import Claim
-from photo_pipeline.domain.runs.confirmation import UNDO_TERMS
-from photo_pipeline.domain.runs.job import OPPOSITES, JobAction, StoredJob
+from photo_pipeline.domain.rules.runs.confirmation import UNDO_TERMS
+from photo_pipeline.domain.rules.runs.job import OPPOSITES, JobAction, StoredJob
+from photo_pipeline.domain.values.claims import Claim
 from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 

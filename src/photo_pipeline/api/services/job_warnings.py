@@ -4,10 +4,10 @@ from collections.abc import Sequence
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.domain.presets.preset import Presets
-from photo_pipeline.domain.search.index_keys import preset_key
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.rules.index_keys import preset_key
+from photo_pipeline.domain.values.status import NOT_DELETED
+from photo_pipeline.runtime.text.user_input import find_word
 from photo_pipeline.storage.photos import Selection
-from photo_pipeline.text.user_input import find_word
 
 
 async def reprocessing_warnings(

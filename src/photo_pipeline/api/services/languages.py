@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from photo_pipeline.domain.search.label_names import LabelNames
-from photo_pipeline.text.locales import LABELS, read_locales
+from photo_pipeline.domain.values.search.label_names import LabelNames
+from photo_pipeline.runtime.text.locales import LABELS, read_locales
 
 
 @cache

@@ -13,10 +13,10 @@ from typing import Final, Self
 
 from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.services import Services
-from photo_pipeline.domain.changes import Change
-from photo_pipeline.domain.owners import daily_counter
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.privacy import hides
+from photo_pipeline.domain.rules.changes import Change
+from photo_pipeline.domain.rules.privacy import hides
+from photo_pipeline.domain.values.owners import daily_counter
 from photo_pipeline.errors import DailyLimitError, EditLimitError, StoreUnavailableError
 from photo_pipeline.storage.photos import Applied, update_even_in_trash, update_photo
 from photo_pipeline.storage.stores import ScopedStores

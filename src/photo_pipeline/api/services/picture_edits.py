@@ -7,13 +7,12 @@ from pydantic import BaseModel, Field, field_validator
 from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.runs import current_preset
-from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.pictures.edit import Fraction, PhotoEdit, Point
 from photo_pipeline.domain.presets.combining import preset_for_owner
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.removal.takedowns import decision_time
-from photo_pipeline.domain.runs.editing import (
+from photo_pipeline.domain.rules.changes import Change
+from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.runs.editing import (
     held_as_uncovered,
     loses_cover,
     moved_focal_point,
@@ -21,9 +20,10 @@ from photo_pipeline.domain.runs.editing import (
     run_edited,
     with_edit,
 )
+from photo_pipeline.domain.values.pictures.edit import Fraction, PhotoEdit, Point
 from photo_pipeline.storage.edit_files import edit_files
+from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 from photo_pipeline.storage.sizes import remove_sizes
-from photo_pipeline.workflows.blocklist_matching import label_to_hold
 
 PICTURE_EDITS_MEAN: Final = (
     "A new `edit` or `focal_point` starts another run, with the current parameters of the photo's "

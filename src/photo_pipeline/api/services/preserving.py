@@ -8,10 +8,10 @@ from pydantic import BeforeValidator
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.domain.photo import Photo, Preservation, utc_now
-from photo_pipeline.domain.removal.takedowns import decision_time, takedowns_of
+from photo_pipeline.domain.rules.removal.takedowns import decision_time, takedowns_of
 from photo_pipeline.errors import PhotoDeletedError
-from photo_pipeline.text.user_input import parse_times
-from photo_pipeline.workflows.takedowns import try_to_record
+from photo_pipeline.runtime.text.user_input import parse_times
+from photo_pipeline.storage.operations.takedowns import try_to_record
 
 log = structlog.get_logger()
 

@@ -7,10 +7,10 @@ from typing import Final
 from aiohttp import web
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.views.review_item import ReviewItem, review_item
-from photo_pipeline.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
 
 _UNMODERATED: Final = Moderation(gate=Gate.OFF, verdict=Verdict.PASSED)
 

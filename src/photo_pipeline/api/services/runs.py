@@ -7,13 +7,18 @@ from aiohttp import ETag, hdrs, web
 from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.control import public_url_for
-from photo_pipeline.domain.document import LinksDocument, StatusDocument, links, status_document
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Presets
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.domain.views.document import (
+    LinksDocument,
+    StatusDocument,
+    links,
+    status_document,
+)
 from photo_pipeline.errors import UnknownPresetError
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.problems import json_response
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.http.problems import json_response
 
 
 class IgnoredField(BaseModel):

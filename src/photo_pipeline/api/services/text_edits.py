@@ -4,23 +4,23 @@ A new owner counts as a changed text if the watermark may show an owner's name o
 
 An edit only counts such a change in ``picture_texts_version``, and starts a run if the photo has
 none. Otherwise the worker decides at the end of the run whether another must follow
-(``worker/run_end.py``). So no edit has to wait, and several edits share one run.
+(``pipeline/worker/run_end.py``). So no edit has to wait, and several edits share one run.
 """
 
 from dataclasses import replace
 from typing import Any, Final
 
 from photo_pipeline.api.services import Services
-from photo_pipeline.domain.changes import Change, after_edit
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.removal.takedowns import decision_time
-from photo_pipeline.domain.runs.replacing import with_candidate
-from photo_pipeline.domain.runs.reprocessing import redraw
-from photo_pipeline.domain.stage import ALT_TEXT, Parameters, Stage, Subject
-from photo_pipeline.domain.status import TERMINAL
-from photo_pipeline.domain.texts.fields import EMBEDDED, GROUPS, TAKEN_AT
-from photo_pipeline.workflows.attribution import subject_for
-from photo_pipeline.workflows.blocklist_matching import label_to_hold
+from photo_pipeline.domain.rules.changes import Change, after_edit
+from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.runs.replacing import with_candidate
+from photo_pipeline.domain.rules.runs.reprocessing import redraw
+from photo_pipeline.domain.values.stage import ALT_TEXT, Parameters, Stage, Subject
+from photo_pipeline.domain.values.status import TERMINAL
+from photo_pipeline.domain.values.texts.fields import EMBEDDED, GROUPS, TAKEN_AT
+from photo_pipeline.storage.operations.attribution import subject_for
+from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 
 TEXT_EDITS_MEAN: Final = (
     "A new text that visitors can read must pass `review_text` and `review_words`, of the photo's "

@@ -11,14 +11,14 @@ from photo_pipeline.api.http.opening_queue import end_turn
 from photo_pipeline.api.streaming.change_feed import OVERLAP, SWEEP_INTERVAL_S, ClientTooSlow, Inbox
 from photo_pipeline.api.streaming.frames import Frame, SnapshotOfAll, change_frame
 from photo_pipeline.api.streaming.summaries import RecentSummaries
-from photo_pipeline.domain.messages import StatusEvent, status_events
+from photo_pipeline.domain.messages.bodies import StatusEvent, status_events
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.errors import InvalidRequestError
+from photo_pipeline.runtime.text.user_input import clean, parse_boolean
+from photo_pipeline.runtime.urls.public_url import UNKNOWN, PublicUrl
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
-from photo_pipeline.text.user_input import clean, parse_boolean
-from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 MAX_REPLAY: Final = timedelta(hours=1)
 RESUME_OVERLAP: Final = OVERLAP + 2 * timedelta(seconds=SWEEP_INTERVAL_S)

@@ -17,10 +17,10 @@ import structlog
 from cachetools import FIFOCache
 
 from photo_pipeline.api.access.end_users.owner_scope import current_owner
-from photo_pipeline.domain.messages import StatusEvent, status_events
+from photo_pipeline.domain.messages.bodies import StatusEvent, status_events
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import RetryableError
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()

@@ -7,11 +7,11 @@ from typing import Literal
 from pydantic import BaseModel
 
 from photo_pipeline.api.access.end_users.owner_scope import shown
-from photo_pipeline.domain.document import StatusDocument, status_document
-from photo_pipeline.domain.messages import StatusEvent
+from photo_pipeline.domain.messages.bodies import StatusEvent
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.views.document import StatusDocument, status_document
 from photo_pipeline.domain.views.summary import PhotoSummary
-from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 
 
 class Snapshot(BaseModel, frozen=True):

@@ -17,12 +17,12 @@ from pydantic import TypeAdapter, ValidationError
 
 from photo_pipeline.api.http.opening_queue import end_turn
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
-from photo_pipeline.domain.messages import StatusEvent, StatusHint
-from photo_pipeline.domain.status import EventType
+from photo_pipeline.domain.messages.bodies import StatusEvent, StatusHint
+from photo_pipeline.domain.values.status import EventType
 from photo_pipeline.errors import MalformedMessageError
-from photo_pipeline.running.poller import SharedPoller
+from photo_pipeline.runtime.poller import SharedPoller
+from photo_pipeline.runtime.text.validation import describe_errors
 from photo_pipeline.storage.photos import Photos, RevisionAndOwner
-from photo_pipeline.text.validation import describe_errors
 
 log = structlog.get_logger()
 

@@ -11,13 +11,13 @@ from typing import Final
 
 from photo_pipeline.api.streaming.frames import Frame, change_frame, snapshot_frame
 from photo_pipeline.api.streaming.hints import Hints
-from photo_pipeline.domain.messages import StatusEvent, status_events
+from photo_pipeline.domain.messages.bodies import StatusEvent, status_events
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.status import TERMINAL, WITHOUT_STATUS
+from photo_pipeline.domain.values.status import TERMINAL, WITHOUT_STATUS
 from photo_pipeline.errors import InvalidRequestError
+from photo_pipeline.runtime.text.user_input import clean
+from photo_pipeline.runtime.urls.public_url import UNKNOWN, PublicUrl
 from photo_pipeline.storage.photos import RevisionAndOwner, ScopedPhotos
-from photo_pipeline.text.user_input import clean
-from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 HEARTBEAT_S: Final = 20.0
 SEND_TIMEOUT_S: Final = 10.0  # a client that accepts no data for this long is dropped

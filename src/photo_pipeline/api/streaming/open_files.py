@@ -5,7 +5,7 @@ import resource
 from aiohttp import web
 
 from photo_pipeline.errors import OverloadedError
-from photo_pipeline.http.problems import problem_of
+from photo_pipeline.runtime.http.problems import problem_of
 
 
 def is_near_fd_limit(request: web.Request) -> bool:

@@ -8,12 +8,12 @@ from typing import Final
 
 from photo_pipeline.api.access.end_users.owner_scope import shown
 from photo_pipeline.api.streaming.frames import Frame, change_frame
-from photo_pipeline.domain.messages import OUTCOMES, StatusEvent
+from photo_pipeline.domain.messages.bodies import OUTCOMES, StatusEvent
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.status import WITHOUT_STATUS, EventType
+from photo_pipeline.domain.values.status import WITHOUT_STATUS, EventType
 from photo_pipeline.domain.views.summary import summary
+from photo_pipeline.runtime.urls.public_url import UNKNOWN, PublicUrl
 from photo_pipeline.storage.photos import ScopedPhotos
-from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
 
 SUMMARY_EVENTS: Final = (
     OUTCOMES

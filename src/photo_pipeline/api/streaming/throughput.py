@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Final
 
 from photo_pipeline.api.streaming.hints import ChangeHeader
-from photo_pipeline.domain.status import EventType
+from photo_pipeline.domain.values.status import EventType
 
 WINDOW_S: Final = 60.0
 

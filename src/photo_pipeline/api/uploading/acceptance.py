@@ -38,22 +38,22 @@ from photo_pipeline.api.uploading.idempotency import REPLAYED, fingerprint_of, i
 from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.sender import Sender
-from photo_pipeline.domain.owners import owner_hash, upload_of
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.removal.blocklist import Likeness
-from photo_pipeline.domain.runs.new_photo import new_photo
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.trace_context import TRACE_HEADERS, trace_of
-from photo_pipeline.http.middleware import METRICS
-from photo_pipeline.http.validation import PRIVATE
+from photo_pipeline.domain.rules.removal.blocklist import Likeness
+from photo_pipeline.domain.rules.runs.new_photo import new_photo
+from photo_pipeline.domain.values.owners import owner_hash, upload_of
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.domain.values.trace_context import TRACE_HEADERS, trace_of
 from photo_pipeline.imaging.decode.probe import Probe, probe
+from photo_pipeline.runtime.http.middleware import METRICS
+from photo_pipeline.runtime.http.validation import PRIVATE
 from photo_pipeline.storage.blobs import Upload, Written, original_key
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
+from photo_pipeline.storage.operations.file_removal import remove_deleted
+from photo_pipeline.storage.operations.takedowns import unless_unavailable
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.storage.upload_records import write_upload_record
-from photo_pipeline.workflows.file_removal import remove_deleted
-from photo_pipeline.workflows.takedowns import unless_unavailable
 
 log = structlog.get_logger()
 

@@ -12,7 +12,7 @@ from aiohttp import web
 
 from photo_pipeline.api.uploading.incoming import Body, IncomingBody
 from photo_pipeline.errors import OverloadedError, StorageReserveError, UploadInProgressError
-from photo_pipeline.settings import HttpSettings
+from photo_pipeline.runtime.settings import HttpSettings
 from photo_pipeline.storage.blobs import Blobs
 
 log = structlog.get_logger()

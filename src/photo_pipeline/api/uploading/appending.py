@@ -25,9 +25,9 @@ from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.multipart import STALL_S
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.http.validation import body_errors
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
+from photo_pipeline.runtime.http.validation import body_errors
 from photo_pipeline.storage.blobs import UPLOAD_PARTS
 from photo_pipeline.storage.mongo.access import resumable_uploads as records
 

@@ -7,18 +7,18 @@ import unicodedata
 from collections.abc import Iterable
 from typing import Any, Final
 
-from photo_pipeline.domain import owners
-from photo_pipeline.domain.pictures.edit import parse_point
-from photo_pipeline.domain.stage import KEYWORDS
-from photo_pipeline.domain.texts import capture_time
-from photo_pipeline.domain.texts.fields import TAKEN_AT
-from photo_pipeline.domain.uploads import batch
-from photo_pipeline.domain.uploads.automatic_fields import AUTOMATIC_FIELDS
-from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
+from photo_pipeline.domain.values import owners
+from photo_pipeline.domain.values.pictures.edit import parse_point
+from photo_pipeline.domain.values.stage import KEYWORDS
+from photo_pipeline.domain.values.texts import capture_time
+from photo_pipeline.domain.values.texts.fields import TAKEN_AT
+from photo_pipeline.domain.values.uploads import batch
+from photo_pipeline.domain.values.uploads.automatic_fields import AUTOMATIC_FIELDS
+from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
 from photo_pipeline.imaging.metadata.items import join_keywords, one_line
-from photo_pipeline.text.direction import has_right_to_left, mark_numbers
-from photo_pipeline.text.user_input import clean, find_similar, parse_boolean, split_list
+from photo_pipeline.runtime.text.direction import has_right_to_left, mark_numbers
+from photo_pipeline.runtime.text.user_input import clean, find_similar, parse_boolean, split_list
 
 FIELD_BYTES: Final = 16 * 1024  # the size limit of one field; enough for metadata
 MAX_ALT_TEXT_LENGTH: Final = 1000  # characters; renditions have the same limit

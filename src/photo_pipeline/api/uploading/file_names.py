@@ -9,8 +9,8 @@ from email.header import decode_header, make_header
 from typing import Final
 from urllib.parse import unquote
 
-from photo_pipeline.text.legacy_encodings import guess_text
-from photo_pipeline.text.user_input import printable
+from photo_pipeline.runtime.text.legacy_encodings import guess_text
+from photo_pipeline.runtime.text.user_input import printable
 
 MAX_NAME_LENGTH: Final = 255  # characters, the usual limit of file systems
 

@@ -11,11 +11,11 @@ from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, check_metadata
 from photo_pipeline.api.uploading.form import PRESET, Form
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, SENT
-from photo_pipeline.domain.uploads.batch import parse_batch
+from photo_pipeline.domain.values.uploads.batch import parse_batch
 from photo_pipeline.errors import InvalidRequestError
-from photo_pipeline.http.validation import BODY_BYTES
 from photo_pipeline.imaging.metadata.items import one_line
-from photo_pipeline.text.user_input import find_word
+from photo_pipeline.runtime.http.validation import BODY_BYTES
+from photo_pipeline.runtime.text.user_input import find_word
 
 FIXED_TEXTS: Final = ("creator", "credit", "copyright", "usage_terms")
 MAX_METADATA_BYTES: Final = FIELD_BYTES + BODY_BYTES

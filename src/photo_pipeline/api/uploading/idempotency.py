@@ -11,7 +11,7 @@ from typing import Final
 from multidict import CIMultiDictProxy
 
 from photo_pipeline.api.uploading.form import Form
-from photo_pipeline.domain.names import DEFAULT_PRESET
+from photo_pipeline.domain.values.names import DEFAULT_PRESET
 from photo_pipeline.errors import InvalidRequestError
 
 KEY: Final = "Idempotency-Key"

@@ -7,7 +7,7 @@ from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.uploading.form import MAX_SHOWN_NAME, NamedPreset
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.errors import InvalidRequestError, PresetNotAllowedError
-from photo_pipeline.text.user_input import clean, find_word
+from photo_pipeline.runtime.text.user_input import clean, find_word
 
 _REMEDY: Final = "remove it, and send the preset's name as 'preset' with the other fields"
 

@@ -8,10 +8,10 @@ from typing import Final, Self
 
 from photo_pipeline.api.access.api_keys.key_limits import UNLIMITED, KeyLimits
 from photo_pipeline.api.access.caller import Caller
-from photo_pipeline.domain.moderation import Gate
-from photo_pipeline.domain.names import OWN_PRESETS
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.values.moderation import Gate
+from photo_pipeline.domain.values.names import OWN_PRESETS
 from photo_pipeline.errors import DailyLimitError, PresetNotAllowedError
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts

@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from itertools import islice
 from typing import Any, Final
 
-from photo_pipeline.domain.texts.capture_time import parse_capture_time
-from photo_pipeline.domain.texts.fields import DIGITIZED_AT, SEPARATOR, TAKEN_AT
+from photo_pipeline.domain.values.texts.capture_time import parse_capture_time
+from photo_pipeline.domain.values.texts.fields import DIGITIZED_AT, SEPARATOR, TAKEN_AT
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.imaging.metadata import xmp
 from photo_pipeline.imaging.metadata.camera_defaults import has_grok_signature, is_camera_default

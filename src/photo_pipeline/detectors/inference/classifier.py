@@ -23,7 +23,7 @@ from photo_pipeline.detectors.inference.classifier_files import (
 from photo_pipeline.detectors.inference.conversion import vit
 from photo_pipeline.detectors.inference.session import Array, open_session, run
 from photo_pipeline.imaging.scale import BICUBIC, shrink
-from photo_pipeline.text.user_input import read_text
+from photo_pipeline.runtime.text.user_input import read_text
 
 KEEPS_ASPECT_RATIO: Final = re.compile(r"Bit|CLIP|ConvNext|Levit|Mobile|PoolFormer")
 """Image processors for which a single number as ``size`` is the shortest edge, not a square."""

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Final
 
 from photo_pipeline.detectors.inference.model_settings import model_settings
-from photo_pipeline.running.cache_folder import cache_folder
+from photo_pipeline.runtime.cache_folder import cache_folder
 
 PRIVATE, SHARED = 0o700, 0o777  # modes of the cache folder, and of PHOTO_MODELS_DIR
 READABLE: Final = 0o644  # One user may fill the folder of models for another user.

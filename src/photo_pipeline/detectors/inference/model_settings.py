@@ -1,6 +1,6 @@
 """The settings that select the models of this process."""
 
-from photo_pipeline.settings import WorkSettings
+from photo_pipeline.runtime.settings import WorkSettings
 
 _current = WorkSettings()
 

@@ -5,7 +5,7 @@ from pathlib import Path
 from unicodedata import normalize
 
 from photo_pipeline.errors import reading_setting
-from photo_pipeline.text.user_input import read_text, split_lines
+from photo_pipeline.runtime.text.user_input import read_text, split_lines
 
 
 def read_class_names(path: Path) -> tuple[str, ...]:

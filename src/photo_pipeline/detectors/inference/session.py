@@ -10,7 +10,7 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-from photo_pipeline.running.memfd import create_memfd
+from photo_pipeline.runtime.memfd import create_memfd
 
 Array = NDArray[np.float32]
 Session = Any

@@ -18,11 +18,11 @@ from photo_pipeline.detectors.text.reader import (
     Line,
     Reading,
 )
-from photo_pipeline.domain.facts.detect import FLAGGED_LINES
-from photo_pipeline.domain.moderation import Flag
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN
-from photo_pipeline.domain.texts.patterns import WORD, find_contacts, find_words, normalized
+from photo_pipeline.domain.values.facts.detect import FLAGGED_LINES
+from photo_pipeline.domain.values.moderation import Flag
+from photo_pipeline.domain.values.texts.patterns import WORD, find_contacts, find_words, normalized
 from photo_pipeline.imaging.views import LOGO_VIEW
 from photo_pipeline.imaging.watermark.lettering import simplified
 

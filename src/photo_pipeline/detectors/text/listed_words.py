@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from photo_pipeline.domain.presets.preset import Presets
 from photo_pipeline.domain.presets.stored import review_words
-from photo_pipeline.domain.texts.patterns import normalized
+from photo_pipeline.domain.values.texts.patterns import normalized
 
 _READABLE_SCRIPTS: Final = ("LATIN", "CJK", "IDEOGRAPHIC", "HIRAGANA", "KATAKANA")
 """The beginnings of the letters' Unicode names. The model has Greek letters too, but only for

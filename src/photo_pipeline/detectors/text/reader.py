@@ -14,7 +14,7 @@ from photo_pipeline.detectors.inference.bounding_boxes import as_fractions
 from photo_pipeline.detectors.inference.ocr_files import ocr_files, ocr_model_problem
 from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
 from photo_pipeline.detectors.text.regions import Corners, line_corners
-from photo_pipeline.text.user_input import printable
+from photo_pipeline.runtime.text.user_input import printable
 
 SEARCH_PIXELS: Final = 960 * 640
 """Lines are searched in a copy of this area, so that the cost is the same for every shape."""

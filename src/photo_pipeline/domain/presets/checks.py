@@ -4,10 +4,10 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
-from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.detect import DEFAULT_MIN_SCORE, DetectParameters
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import StoredStages, review_stage_parameters
+from photo_pipeline.domain.values.moderation import Gate
 
 _DETECT: Final = "detect"
 _THRESHOLDS: Final = "rule_thresholds"

@@ -21,7 +21,7 @@ from photo_pipeline.domain.presets.stored import (
     watermarked_sources,
 )
 from photo_pipeline.domain.presets.visibility import sources_of
-from photo_pipeline.domain.stage import Stage
+from photo_pipeline.domain.values.stage import Stage
 
 USUAL_RENDITIONS: Final = ("2048", "1280")
 MAX_THUMBNAIL_SIDE: Final = 640  # in pixels; a larger rendition gets a watermark by default

@@ -25,7 +25,7 @@ from photo_pipeline.domain.presets.stored import (
     renditions_to_blur,
     review_stage_parameters,
 )
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.stage import ORIGINAL
 
 _RESIZE: Final = "resize"
 _WATERMARK: Final = "watermark"

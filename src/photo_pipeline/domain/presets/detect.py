@@ -6,17 +6,17 @@ from typing import Annotated, Any, Final, Literal, Self, get_args
 
 from pydantic import BeforeValidator, Field, ValidationInfo, field_validator, model_validator
 
-from photo_pipeline.domain.pictures.edit import EditParameter
-from photo_pipeline.domain.pictures.personal_watermark import DrawnLogo
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.presets.keys import Internal
 from photo_pipeline.domain.presets.quality import SourceQuality, source_qualities
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
 from photo_pipeline.domain.presets.stored import StoredStages
 from photo_pipeline.domain.presets.validation import IN_PRESETS_FILE
-from photo_pipeline.domain.search.terms import MAX_TAG_LENGTH, as_tag
-from photo_pipeline.domain.stage import ORIGINAL, Parameters
-from photo_pipeline.text.user_input import clean, find_similar, find_word, parse_word
+from photo_pipeline.domain.values.pictures.edit import EditParameter
+from photo_pipeline.domain.values.pictures.personal_watermark import DrawnLogo
+from photo_pipeline.domain.values.search.terms import MAX_TAG_LENGTH, as_tag
+from photo_pipeline.domain.values.stage import ORIGINAL, Parameters
+from photo_pipeline.runtime.text.user_input import clean, find_similar, find_word, parse_word
 
 RENDITION: Final = "1280"
 MAX_COLOURS: Final = 16

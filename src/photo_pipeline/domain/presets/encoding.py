@@ -4,8 +4,8 @@ from typing import Annotated, Final, Literal
 
 from pydantic import AfterValidator, Field
 
-from photo_pipeline.domain.stage import Parameters
-from photo_pipeline.text.user_input import parse_colour
+from photo_pipeline.domain.values.stage import Parameters
+from photo_pipeline.runtime.text.user_input import parse_colour
 
 AUTO: Final = "auto"
 

@@ -6,7 +6,7 @@ from typing import Annotated, Any, Final, Self, TypeVar
 
 from pydantic.fields import FieldInfo
 
-from photo_pipeline.text.validation import models_in
+from photo_pipeline.runtime.text.validation import models_in
 
 T = TypeVar("T")
 

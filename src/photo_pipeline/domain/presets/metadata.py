@@ -7,8 +7,8 @@ from typing import Annotated, Final, Literal
 from pydantic import Field, field_validator
 
 from photo_pipeline.domain.presets.keys import Internal
-from photo_pipeline.domain.provenance import ReservedRight
-from photo_pipeline.domain.stage import Parameters
+from photo_pipeline.domain.values.provenance import ReservedRight
+from photo_pipeline.domain.values.stage import Parameters
 
 
 class Group(StrEnum):

@@ -16,7 +16,7 @@ from photo_pipeline.domain.presets.stored import (
     substitute_bounds,
     watermarked_source,
 )
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.stage import ORIGINAL
 
 
 def narrowed(preset: Preset, limit: Preset) -> Preset:

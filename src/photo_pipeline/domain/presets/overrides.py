@@ -12,8 +12,8 @@ from pydantic import ValidationError
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.preset import is_usual
 from photo_pipeline.domain.presets.spelling import respell
-from photo_pipeline.domain.stage import Stage
-from photo_pipeline.text.user_input import find_word
+from photo_pipeline.domain.values.stage import Stage
+from photo_pipeline.runtime.text.user_input import find_word
 
 _Keys = tuple[str, ...]  # the path of a value in a preset's table
 

@@ -5,8 +5,8 @@ import unicodedata
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from photo_pipeline.domain.stage import Attribution
-from photo_pipeline.text.direction import MARKED_NUMBER, mark_numbers
+from photo_pipeline.domain.values.stage import Attribution
+from photo_pipeline.runtime.text.direction import MARKED_NUMBER, mark_numbers
 
 MAX_VALUE_LENGTH: Final = 200
 """Longer values are cut, so that the watermark does not cover the photo."""

@@ -6,7 +6,7 @@ from typing import Any, Final, NamedTuple
 
 from photo_pipeline.domain.presets.encoding import AUTO, MAX_QUALITY
 from photo_pipeline.domain.presets.stored import StoredStages, watermarked_source
-from photo_pipeline.domain.stage import Parameters
+from photo_pipeline.domain.values.stage import Parameters
 
 EQUAL_QUALITIES: Final = {
     "jpeg": (0, 60, 72, 82, 88, 92, 95, 100),

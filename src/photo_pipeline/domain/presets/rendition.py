@@ -4,10 +4,10 @@ from typing import Annotated, Final, Literal, NamedTuple, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
-from photo_pipeline.domain.names import NAME, NAME_RULE
-from photo_pipeline.domain.pictures.content_credentials import Choice
 from photo_pipeline.domain.presets.encoding import Encoding
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.names import NAME, NAME_RULE
+from photo_pipeline.domain.values.pictures.content_credentials import Choice
+from photo_pipeline.domain.values.stage import ORIGINAL
 
 MAX_SIDE: Final = 10_000
 """A square with a side this long has nearly as many pixels as the default pixel limit."""

@@ -6,14 +6,14 @@ from typing import Annotated, Any, Final, Literal, Self
 
 from pydantic import Field, PositiveInt, ValidationInfo, field_validator, model_validator
 
-from photo_pipeline.domain.pictures.edit import EditParameter, Fraction
-from photo_pipeline.domain.pictures.framing import Framing
 from photo_pipeline.domain.presets.encoding import MAX_QUALITY
 from photo_pipeline.domain.presets.keys import Internal
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, RenditionParameters, Side
 from photo_pipeline.domain.presets.validation import IN_PRESETS_FILE
-from photo_pipeline.domain.stage import DELIVERY, Box, Parameters
+from photo_pipeline.domain.values.pictures.edit import EditParameter, Fraction
+from photo_pipeline.domain.values.pictures.framing import Framing
+from photo_pipeline.domain.values.stage import DELIVERY, Box, Parameters
 
 MAX_FACES: Final = 100
 MAX_TOLERANCE: Final = 0.1

@@ -9,7 +9,6 @@ from enum import Flag, auto
 from math import inf
 from typing import Final
 
-from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.clean_renditions import longest_sides
 from photo_pipeline.domain.presets.detect import blurred_name
 from photo_pipeline.domain.presets.metadata import with_implied
@@ -32,6 +31,7 @@ from photo_pipeline.domain.presets.visibility import (
     Restriction,
     unmarked_level,
 )
+from photo_pipeline.domain.values.moderation import Gate
 
 _GATES: Final = (Gate.OFF, Gate.HOLD, Gate.BLOCK)  # weakest first
 

@@ -6,13 +6,13 @@ The tables are merged when the file is read, so a photo stores only the result.
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
-from photo_pipeline.domain.names import DEFAULT_PRESET, OWN_PRESETS
 from photo_pipeline.domain.presets.overrides import TablePair, tables_to_merge
 from photo_pipeline.domain.presets.preset import Presets, validate_presets
 from photo_pipeline.domain.presets.warnings import PresetWarning
-from photo_pipeline.domain.stage import Stage
+from photo_pipeline.domain.values.names import DEFAULT_PRESET, OWN_PRESETS
+from photo_pipeline.domain.values.stage import Stage
 from photo_pipeline.errors import InvalidPresetError
-from photo_pipeline.text.user_input import find_word
+from photo_pipeline.runtime.text.user_input import find_word
 
 Tables = Mapping[str, Any]
 

@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Annotated, Any, Literal, get_args, get_origin
 
 from photo_pipeline.domain.presets.keys import fields_of
-from photo_pipeline.text.user_input import find_word, split_list
+from photo_pipeline.runtime.text.user_input import find_word, split_list
 
 
 def respell(value: Any, annotation: Any) -> Any:

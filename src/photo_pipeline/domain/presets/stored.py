@@ -8,9 +8,9 @@ from collections.abc import Mapping, Sequence
 from math import inf
 from typing import Any, Final, NamedTuple
 
-from photo_pipeline.domain.pictures.content_credentials import Choice, is_copy
 from photo_pipeline.domain.presets.metadata import MetadataParameters
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.pictures.content_credentials import Choice, is_copy
+from photo_pipeline.domain.values.stage import ORIGINAL
 
 StoredStages = Mapping[str, Mapping[str, Any]]
 """The type of ``Preset.stages``: the parameters of each stage, by stage name."""

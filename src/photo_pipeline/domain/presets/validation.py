@@ -8,8 +8,8 @@ from pydantic import BaseModel, ValidationError
 from pydantic_core import ErrorDetails
 
 from photo_pipeline.domain.presets.keys import FileContent, documented_keys, fields_of
-from photo_pipeline.text.user_input import find_similar
-from photo_pipeline.text.validation import validation_message
+from photo_pipeline.runtime.text.user_input import find_similar
+from photo_pipeline.runtime.text.validation import validation_message
 
 IN_PRESETS_FILE: Final = {"in_presets_file": True}
 """The validation context for parameters from the presets file; stored parameters have none."""

@@ -14,13 +14,13 @@ from dataclasses import dataclass, field
 from enum import Enum, IntEnum, auto
 from typing import Final
 
-from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.stored import (
     REDIRECTED,
     StoredStages,
     renditions_to_blur,
     unmarked_access,
 )
+from photo_pipeline.domain.values.pipeline import PIPELINE
 
 
 class Access(Enum):

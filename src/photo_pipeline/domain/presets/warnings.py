@@ -3,7 +3,6 @@
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 
-from photo_pipeline.domain.moderation import Gate
 from photo_pipeline.domain.presets.keys import internal_keys
 from photo_pipeline.domain.presets.stored import (
     SERVED,
@@ -13,7 +12,8 @@ from photo_pipeline.domain.presets.stored import (
     review_stages,
     unmarked_access,
 )
-from photo_pipeline.domain.stage import Parameters
+from photo_pipeline.domain.values.moderation import Gate
+from photo_pipeline.domain.values.stage import Parameters
 
 
 class PresetWarning(NamedTuple):

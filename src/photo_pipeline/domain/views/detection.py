@@ -8,8 +8,8 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BeforeValidator, ConfigDict, Field
 
-from photo_pipeline.domain.moderation import Flag
-from photo_pipeline.domain.tolerant_model import TolerantModel
+from photo_pipeline.domain.values.moderation import Flag
+from photo_pipeline.domain.values.tolerant_model import TolerantModel
 
 Score = Annotated[float, Field(description="From 0 to 1.")]
 Box = Annotated[

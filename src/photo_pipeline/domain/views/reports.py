@@ -7,8 +7,8 @@ from typing import Final
 from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.photo import TimelineEntry
-from photo_pipeline.domain.reports import MAX_LISTED
-from photo_pipeline.domain.status import ReportKind
+from photo_pipeline.domain.rules.reports import MAX_LISTED
+from photo_pipeline.domain.values.status import ReportKind
 
 REPORTS_MEANS: Final = f"The first {MAX_LISTED} open reports and appeals, oldest first."
 REPORT_COUNT_MEANS: Final = "The number of open reports and appeals."

@@ -6,21 +6,22 @@ from typing import Any, Final, Self
 
 from pydantic import BaseModel, Field
 
-from photo_pipeline.domain import document
-from photo_pipeline.domain.facts.detect import UNSAFE, DetectFacts
-from photo_pipeline.domain.moderation import WAITING, Moderation, Verdict
-from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition, TimelineEntry
-from photo_pipeline.domain.pictures.edit import UNEDITED, PhotoEdit
 from photo_pipeline.domain.presets.stored import analysed_picture
-from photo_pipeline.domain.provenance import Origin
-from photo_pipeline.domain.reports import ReviewCause, causes_of, open_reports
-from photo_pipeline.domain.search.label_rules import shown_facts
-from photo_pipeline.domain.stage import ORIGINAL, Box
-from photo_pipeline.domain.status import VERDICT_EVENTS, PhotoStatus
-from photo_pipeline.domain.texts.camera import Camera
-from photo_pipeline.domain.texts.fields import AI_SYSTEM, AI_SYSTEM_VERSION
-from photo_pipeline.domain.tolerant_model import TolerantModel
+from photo_pipeline.domain.rules.reports import ReviewCause, causes_of, open_reports
+from photo_pipeline.domain.rules.sizes.uncropped import is_uncropped
+from photo_pipeline.domain.values.facts.detect import UNSAFE, DetectFacts
+from photo_pipeline.domain.values.moderation import WAITING, Moderation, Verdict
+from photo_pipeline.domain.values.owners import OWNER_MEANS
+from photo_pipeline.domain.values.pictures.edit import UNEDITED, PhotoEdit
+from photo_pipeline.domain.values.provenance import Origin
+from photo_pipeline.domain.values.search.label_rules import shown_facts
+from photo_pipeline.domain.values.stage import ORIGINAL, Box
+from photo_pipeline.domain.values.status import VERDICT_EVENTS, PhotoStatus
+from photo_pipeline.domain.values.texts.camera import Camera
+from photo_pipeline.domain.values.texts.fields import AI_SYSTEM, AI_SYSTEM_VERSION
+from photo_pipeline.domain.values.tolerant_model import TolerantModel
+from photo_pipeline.domain.views import document
 from photo_pipeline.domain.views.detection import DetectedText, FlaggedLine, RulePoint
 from photo_pipeline.domain.views.reports import (
     REPORT_COUNT_MEANS,
@@ -28,8 +29,7 @@ from photo_pipeline.domain.views.reports import (
     ReportDocument,
     report_documents,
 )
-from photo_pipeline.domain.views.uncropped import is_uncropped
-from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 
 MAX_COUNTED: Final = 1000
 """Stop counting an uploader's photos here: a higher count is slow and adds nothing."""

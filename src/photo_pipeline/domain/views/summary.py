@@ -6,18 +6,18 @@ from typing import Any, Final, NamedTuple
 
 from pydantic import Field
 
-from photo_pipeline.domain import document
-from photo_pipeline.domain.facts.detect import DetectFacts
-from photo_pipeline.domain.moderation import Moderation
-from photo_pipeline.domain.owners import OWNER_MEANS
 from photo_pipeline.domain.photo import DETECT, Photo, PhotoError
-from photo_pipeline.domain.provenance import Origin
-from photo_pipeline.domain.removal.trash import as_if_restored
-from photo_pipeline.domain.search.label_rules import shown_facts
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.tolerant_model import TolerantModel
+from photo_pipeline.domain.rules.removal.trash import as_if_restored
+from photo_pipeline.domain.values.facts.detect import DetectFacts
+from photo_pipeline.domain.values.moderation import Moderation
+from photo_pipeline.domain.values.owners import OWNER_MEANS
+from photo_pipeline.domain.values.provenance import Origin
+from photo_pipeline.domain.values.search.label_rules import shown_facts
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.domain.values.tolerant_model import TolerantModel
+from photo_pipeline.domain.views import document
 from photo_pipeline.domain.views.visitor import VisitorPhoto, visitor_photo
-from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
+from photo_pipeline.runtime.urls.public_url import UNKNOWN, PublicUrl
 
 SHOWN_LABELS: Final = 2  # enough for a short description
 

@@ -9,14 +9,14 @@ from typing import Any, Final
 
 from pydantic import Field
 
-from photo_pipeline.domain import document
-from photo_pipeline.domain.facts.detect import DetectFacts
 from photo_pipeline.domain.photo import DETECT, Photo
-from photo_pipeline.domain.search.label_rules import shown_facts
-from photo_pipeline.domain.texts.camera import Camera
-from photo_pipeline.domain.texts.published import shows_filename, visitor_texts
-from photo_pipeline.domain.tolerant_model import TolerantModel
-from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.domain.rules.published_texts import shows_filename, visitor_texts
+from photo_pipeline.domain.values.facts.detect import DetectFacts
+from photo_pipeline.domain.values.search.label_rules import shown_facts
+from photo_pipeline.domain.values.texts.camera import Camera
+from photo_pipeline.domain.values.tolerant_model import TolerantModel
+from photo_pipeline.domain.views import document
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 
 SEARCHED_TEXTS: Final = ("alt_text", "title", "headline", "caption", "keywords", "creator")
 """``q`` searches these texts and the tags for a visitor."""

@@ -10,7 +10,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 from PIL import Image, ImageFilter
 
-from photo_pipeline.domain.stage import Box
+from photo_pipeline.domain.values.stage import Box
 
 STEPS: Final = 1024  # along that side
 BANDS: Final = 32  # along the other side

@@ -20,7 +20,7 @@ from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 from PIL import Image, ImageOps
 
-from photo_pipeline.domain.removal.fingerprint import (
+from photo_pipeline.domain.values.pictures.fingerprint import (
     MAX_CROPS,
     SUMS_PER_TILE,
     TILES,

@@ -7,7 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
-from photo_pipeline.domain.search.terms import NAMED
+from photo_pipeline.domain.values.search.terms import NAMED
 from photo_pipeline.imaging.cielab import Lab, Levels, from_lab, to_lab
 from photo_pipeline.imaging.scale import fit
 

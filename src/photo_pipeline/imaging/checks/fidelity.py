@@ -14,8 +14,8 @@ from typing import Final
 from PIL import Image
 from PIL.JpegImagePlugin import JpegImageFile
 
-from photo_pipeline.domain.receipt import UNLIKE, FidelityReceipt
-from photo_pipeline.domain.stage import Box
+from photo_pipeline.domain.values.receipt import UNLIKE, FidelityReceipt
+from photo_pipeline.domain.values.stage import Box
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.checks.difference import Rows, differences
 from photo_pipeline.imaging.checks.sample_bands import Bands, averaged, choose_bands

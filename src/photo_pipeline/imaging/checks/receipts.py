@@ -3,8 +3,8 @@
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.stage import Picture
+from photo_pipeline.domain.values.receipt import Receipt
+from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.errors import FidelityViolationError, PrivacyViolationError
 from photo_pipeline.imaging.checks.colour_profile import rendition_gamut
 from photo_pipeline.imaging.checks.fidelity import Made, compare, sample

@@ -5,9 +5,9 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final, NamedTuple
 
-from photo_pipeline.content_credentials.embedding import APP0, APP11, BOX_HEAD, JUMBF
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, BrokenContainerError
 from photo_pipeline.imaging.containers.jpeg_segments import EOI, SOS, head, segments
+from photo_pipeline.imaging.content_credentials.embedding import APP0, APP11, BOX_HEAD, JUMBF
 
 APP1: Final = 0xE1
 _APP2: Final = 0xE2

@@ -6,7 +6,6 @@ Pillow cannot do that, and jpegtran is a program, which the sandbox may not star
 from collections.abc import Iterator
 from typing import Final
 
-from photo_pipeline.content_credentials.embedding import APP0
 from photo_pipeline.imaging.containers.jpeg import APP14, COM, JFIF_BYTES, PICTURE
 from photo_pipeline.imaging.containers.jpeg_segments import (
     EOI,
@@ -19,6 +18,7 @@ from photo_pipeline.imaging.containers.jpeg_segments import (
     lenient_segments,
     segments,
 )
+from photo_pipeline.imaging.content_credentials.embedding import APP0
 
 _METADATA: Final = frozenset({*range(APP0, APP0 + 16), COM})
 _ADOBE_BYTES: Final = 12

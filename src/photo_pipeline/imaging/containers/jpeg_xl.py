@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 from typing import Final
 
-from photo_pipeline.content_credentials import jumbf
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, BrokenContainerError
 from photo_pipeline.imaging.containers.box_reader import Box, file_boxes
 from photo_pipeline.imaging.containers.file_bytes import Data
+from photo_pipeline.imaging.content_credentials import jumbf
 
 CODESTREAM: Final = b"\xff\x0a"
 CODESTREAM_OFFSETS: Final = {b"jxlc": 0, b"jxlp": 4}

@@ -8,7 +8,7 @@ from typing import Final
 from PIL import Image
 from PIL.ImageFile import ImageFile
 
-from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
 from photo_pipeline.imaging.decode import orientation
 from photo_pipeline.imaging.decode.colour import Gamut, to_gamut
 from photo_pipeline.imaging.decode.colour_spaces.conversion import find_conversion

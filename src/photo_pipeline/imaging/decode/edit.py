@@ -6,7 +6,7 @@ from typing import Final
 
 from PIL import Image
 
-from photo_pipeline.domain.pictures.edit import Area, PhotoEdit, Size
+from photo_pipeline.domain.values.pictures.edit import Area, PhotoEdit, Size
 from photo_pipeline.imaging.decode.orientation import upright
 from photo_pipeline.imaging.modes import GREY
 

@@ -15,7 +15,7 @@ from PIL import Image
 from PIL.ImageFile import ImageFile
 from PIL.TiffImagePlugin import PLANAR_CONFIGURATION
 
-from photo_pipeline.domain.pictures.decoding import DecoderVersion
+from photo_pipeline.domain.values.pictures.decoding import DecoderVersion
 from photo_pipeline.imaging.containers.tiff import OFFSET_BYTES
 from photo_pipeline.imaging.decode.damaged_exif import ExifEntry, orient_by_first_entries
 from photo_pipeline.imaging.decode.headers.tiff import VALUE_BYTES

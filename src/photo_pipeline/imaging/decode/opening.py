@@ -11,8 +11,8 @@ from PIL.ImageFile import ImageFile
 from PIL.JpegImagePlugin import JpegImageFile
 from PIL.TiffImagePlugin import TiffImageFile
 
-from photo_pipeline.domain.pictures.edit import Area, PhotoEdit, Size
-from photo_pipeline.domain.stage import Note
+from photo_pipeline.domain.values.pictures.edit import Area, PhotoEdit, Size
+from photo_pipeline.domain.values.stage import Note
 from photo_pipeline.errors import PhotoPipelineError, UnreadableImageError
 from photo_pipeline.imaging.containers.jpeg_segments import EOI
 from photo_pipeline.imaging.decode import orientation, pixel_shape

@@ -6,7 +6,7 @@ from typing import IO, BinaryIO, Final
 
 from PIL import Image
 
-from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.values.pictures.formats import FORMATS
 from photo_pipeline.imaging.decode.header import read_header
 from photo_pipeline.imaging.decode.headers.dng import read_dng
 from photo_pipeline.imaging.decode.headers.heif import read_avif, read_heic

@@ -4,7 +4,7 @@ from collections.abc import Collection
 from importlib.util import find_spec
 from typing import Final
 
-from photo_pipeline.domain.pictures.formats import FORMATS, recognise
+from photo_pipeline.domain.values.pictures.formats import FORMATS, recognise
 from photo_pipeline.errors import EmptyFileError, UnsupportedFormatError
 
 HEAD_BYTES: Final = 64

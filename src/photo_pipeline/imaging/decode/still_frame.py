@@ -6,7 +6,7 @@ from typing import Final
 
 from PIL import Image, ImageStat
 
-from photo_pipeline.domain.pictures.edit import Area
+from photo_pipeline.domain.values.pictures.edit import Area
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.decode.edit import cover
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened

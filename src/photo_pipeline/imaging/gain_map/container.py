@@ -6,10 +6,16 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final, NamedTuple
 
-from photo_pipeline.content_credentials.embedding import APP0, APP2, APP11, ENTRY, TWO_PICTURES
 from photo_pipeline.imaging.containers.blocks import DAMAGE
 from photo_pipeline.imaging.containers.jpeg import APP1
 from photo_pipeline.imaging.containers.jpeg_segments import SOI, head
+from photo_pipeline.imaging.content_credentials.embedding import (
+    APP0,
+    APP2,
+    APP11,
+    ENTRY,
+    TWO_PICTURES,
+)
 from photo_pipeline.imaging.gain_map.metadata import HDRGM, GainMapMetadata
 from photo_pipeline.imaging.metadata.xmp_packet import with_description, without_description
 

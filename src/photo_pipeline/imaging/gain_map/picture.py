@@ -7,9 +7,9 @@ from typing import Final, Self, cast
 
 from PIL import Image
 
-from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.stage import Picture
+from photo_pipeline.domain.rules.detection_inputs import MIN_HDR_SIDE
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.decode.colour_spaces.conversion import MAP_REDUCTION, Highlights
 from photo_pipeline.imaging.decode.edit import apply_edit

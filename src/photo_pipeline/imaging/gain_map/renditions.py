@@ -4,9 +4,9 @@ from collections.abc import Iterable
 from contextlib import suppress
 from typing import Final
 
-from photo_pipeline.domain.pictures.detection_inputs import MIN_HDR_SIDE
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.stage import HDR, Note, Picture
+from photo_pipeline.domain.rules.detection_inputs import MIN_HDR_SIDE
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.stage import HDR, Note, Picture
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.decode.colour_spaces.conversion import MAP_REDUCTION, Highlights
 from photo_pipeline.imaging.gain_map.container import split

@@ -22,7 +22,7 @@ from photo_pipeline.imaging.containers.tiff import (
 from photo_pipeline.imaging.metadata.iptc import flag_edited, read_digest
 from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
 from photo_pipeline.imaging.metadata.xmp import LISTS
-from photo_pipeline.text.legacy_encodings import guess_text
+from photo_pipeline.runtime.text.legacy_encodings import guess_text
 
 MAX_TAGS: Final = 4096
 """Limit per directory. Cameras write a few hundred tags, and Pillow takes microseconds for each."""

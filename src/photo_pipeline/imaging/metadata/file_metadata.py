@@ -12,8 +12,14 @@ from typing import Any, Final, NamedTuple
 from PIL.PngImagePlugin import PngInfo
 
 from photo_pipeline.domain.presets.metadata import FIELDS, Group, with_implied
-from photo_pipeline.domain.texts import capture_time
-from photo_pipeline.domain.texts.fields import DETAILS, DIGITIZED_AT, RATING, SUBSECOND, TAKEN_AT
+from photo_pipeline.domain.values.texts import capture_time
+from photo_pipeline.domain.values.texts.fields import (
+    DETAILS,
+    DIGITIZED_AT,
+    RATING,
+    SUBSECOND,
+    TAKEN_AT,
+)
 from photo_pipeline.imaging.containers import chunks
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, tolerant
 from photo_pipeline.imaging.containers.isobmff import heif_blocks, jp2_blocks
@@ -26,7 +32,7 @@ from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
 from photo_pipeline.imaging.metadata.manifest_items import manifest_items
 from photo_pipeline.imaging.metadata.xmp import LISTS, xmp_items
 from photo_pipeline.imaging.metadata.xmp_packet import make_xmp
-from photo_pipeline.text.legacy_encodings import guess_text
+from photo_pipeline.runtime.text.legacy_encodings import guess_text
 
 MAX_NESTING: Final = 4
 """XMP in Photoshop resources in EXIF is three levels deep. Deeper nesting means a forged file."""

@@ -13,7 +13,7 @@ from typing import Final
 from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.imaging.containers.blocks import DAMAGE, Block, BlockKind
 from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
-from photo_pipeline.text.legacy_encodings import guess_text
+from photo_pipeline.runtime.text.legacy_encodings import guess_text
 
 TAG_MARKER: Final = 0x1C
 HEADER_BYTES: Final = 5  # of a dataset: marker, record, number, and 2 bytes of length

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from photo_pipeline.domain.presets import metadata
-from photo_pipeline.domain.texts.fields import SEPARATOR
+from photo_pipeline.domain.values.texts.fields import SEPARATOR
 
 BIDI_CONTROLS: Final = frozenset("\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069")
 """Characters that make a text display in another order than it is stored in."""

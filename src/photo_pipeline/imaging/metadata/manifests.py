@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from importlib.util import find_spec
 from typing import Any, Final
 
-from photo_pipeline.content_credentials.labels import SourceLabels, read_labels
-from photo_pipeline.content_credentials.reading import NO_LIBRARY, read_credentials
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind
+from photo_pipeline.imaging.content_credentials.labels import SourceLabels, read_labels
+from photo_pipeline.imaging.content_credentials.reading import NO_LIBRARY, read_credentials
 from photo_pipeline.imaging.metadata.exif import exif_items
 from photo_pipeline.imaging.metadata.file_metadata import file_blocks
 

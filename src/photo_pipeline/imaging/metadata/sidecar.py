@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 from typing import Final
 
-from photo_pipeline.domain.texts.camera import EXPOSURE
-from photo_pipeline.domain.texts.fields import STORED, TOLD_BY
+from photo_pipeline.domain.values.texts.camera import EXPOSURE
+from photo_pipeline.domain.values.texts.fields import STORED, TOLD_BY
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind
 from photo_pipeline.imaging.metadata import xmp
 from photo_pipeline.imaging.metadata.file_metadata import read_blocks

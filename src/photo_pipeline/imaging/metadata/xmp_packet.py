@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from html import escape  # xml.sax.saxutils would import urllib.request
 from typing import Final
 
-from photo_pipeline.domain.provenance import SOURCE_TYPES, data_mining_uri
+from photo_pipeline.domain.values.provenance import SOURCE_TYPES, data_mining_uri
 from photo_pipeline.imaging.metadata import xmp
 from photo_pipeline.imaging.metadata.panorama import GPANO, PROPERTIES
 

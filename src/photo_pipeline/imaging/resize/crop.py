@@ -10,8 +10,8 @@ from typing import Final
 
 import numpy as np
 
-from photo_pipeline.domain.pictures.framing import SaliencyProfile
-from photo_pipeline.domain.stage import Box
+from photo_pipeline.domain.values.pictures.framing import SaliencyProfile
+from photo_pipeline.domain.values.stage import Box
 from photo_pipeline.imaging.resize.saliency import Map, profile_of, shares_along
 from photo_pipeline.imaging.scale import Region
 

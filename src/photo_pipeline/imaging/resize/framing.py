@@ -7,12 +7,12 @@ from typing import Final
 
 from PIL import Image
 
-from photo_pipeline.domain.pictures.edit import Point
-from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.pictures.framing import Framing, can_be_padded
 from photo_pipeline.domain.presets.encoding import AUTO
 from photo_pipeline.domain.presets.rendition import RenditionParameters
-from photo_pipeline.domain.stage import Box, Subject
+from photo_pipeline.domain.values.pictures.edit import Point
+from photo_pipeline.domain.values.pictures.formats import FORMATS
+from photo_pipeline.domain.values.pictures.framing import Framing, can_be_padded
+from photo_pipeline.domain.values.stage import Box, Subject
 from photo_pipeline.imaging.resize.crop import WHOLE, crop_region, surrounding_region
 from photo_pipeline.imaging.resize.ground import ground, on_ground
 from photo_pipeline.imaging.resize.saliency import saliency_profile

@@ -6,7 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image, ImageFilter
 
-from photo_pipeline.domain.pictures.framing import SaliencyProfile
+from photo_pipeline.domain.values.pictures.framing import SaliencyProfile
 from photo_pipeline.imaging.modes import on_background
 from photo_pipeline.imaging.scale import fit
 

@@ -12,7 +12,7 @@ from ctypes.util import find_library
 from functools import cache
 from itertools import groupby
 
-from photo_pipeline.text.direction import LTR_MARK, MARKED_NUMBER, RIGHT_TO_LEFT, RTL_MARK
+from photo_pipeline.runtime.text.direction import LTR_MARK, MARKED_NUMBER, RIGHT_TO_LEFT, RTL_MARK
 
 _PARAGRAPH_LTR, _PARAGRAPH_RTL = 0x110, 0x111  # <fribidi-bidi-types.h>
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from PIL import Image
 
 from photo_pipeline.domain.presets.encoding import Encoding
-from photo_pipeline.domain.stage import Picture
+from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.imaging.containers.jpeg_segments import EOI, MARKER_BYTES
 from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.decode.header import only_our_errors, reopened

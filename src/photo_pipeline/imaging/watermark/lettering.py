@@ -23,7 +23,7 @@ from photo_pipeline.imaging.watermark.font_files import (
     font_stack,
     system_fonts,
 )
-from photo_pipeline.text.direction import RIGHT_TO_LEFT
+from photo_pipeline.runtime.text.direction import RIGHT_TO_LEFT
 
 JOINERS: Final = "\u200c\u200d\u200e\u200f"
 """Joiners and direction marks (Unicode 23.2, 23.3). They are invisible, but Persian needs them."""

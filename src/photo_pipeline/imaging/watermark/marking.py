@@ -3,9 +3,9 @@
 from dataclasses import dataclass, replace
 from typing import Final
 
-from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import AUTO, Encoding
-from photo_pipeline.domain.stage import Picture
+from photo_pipeline.domain.values.pictures.formats import FORMATS
+from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.imaging.checks.fidelity import Reference
 from photo_pipeline.imaging.decode.animation import Frames, frame_count, open_frames
 from photo_pipeline.imaging.decode.colour import Gamut, to_gamut

@@ -39,7 +39,7 @@ from photo_pipeline.imaging.watermark.style import (
     WatermarkStyle,
     check_drawable,
 )
-from photo_pipeline.text.direction import LTR_MARK, MARKED_NUMBER, has_right_to_left
+from photo_pipeline.runtime.text.direction import LTR_MARK, MARKED_NUMBER, has_right_to_left
 
 MAX_FILLED_TEXT: Final = 2 * MAX_TEXT  # room for the longest template and the values in it
 MAX_LINE_EM: Final = 24

@@ -18,11 +18,11 @@ from photo_pipeline.domain.presets.placeholders import (
 )
 from photo_pipeline.domain.presets.stored import DEFAULT_FALLBACK, LEGIBLE_CONTRAST, WATERMARK_TEXT
 from photo_pipeline.domain.presets.warnings import PresetWarning
-from photo_pipeline.domain.stage import Parameters
+from photo_pipeline.domain.values.stage import Parameters
 from photo_pipeline.imaging.watermark import lettering
 from photo_pipeline.imaging.watermark.font_files import read_font
 from photo_pipeline.imaging.watermark.placement import Position
-from photo_pipeline.text.user_input import find_similar
+from photo_pipeline.runtime.text.user_input import find_similar
 
 MAX_TEXT: Final = 200
 """Wrapped, a text of this length fills half of a picture of 320 px."""
@@ -148,7 +148,7 @@ def marked_name(rendition: str) -> str:
 
 
 class PhotoInputs(NamedTuple):
-    """What one photo adds to the styles; ``stages/watermark.py`` describes each field."""
+    """What one photo adds to the styles; ``pipeline/stages/watermark.py`` describes each field."""
 
     placeholder_values: Mapping[str, str] = {}
     owner_logo_data: str | None = None

@@ -15,7 +15,7 @@ from uuid import uuid4
 import structlog
 
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.errors import (
     BlobUnavailableError,
     RecoveryNeededError,
@@ -24,7 +24,7 @@ from photo_pipeline.errors import (
     StorageDownError,
     WrongStorageError,
 )
-from photo_pipeline.running.periodic import align_to_tick
+from photo_pipeline.runtime.periodic import align_to_tick
 from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.generation import Generations

@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import BinaryIO, Final
 
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, StorageFullError
-from photo_pipeline.settings import MIB
+from photo_pipeline.runtime.settings import MIB
 from photo_pipeline.storage.blobs import ORIGINALS, TAKEDOWNS, Blobs, Fetched, T, Upload, Written
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 

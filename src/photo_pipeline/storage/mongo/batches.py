@@ -8,7 +8,7 @@ from cachetools import FIFOCache
 from pymongo import DESCENDING, IndexModel
 
 from photo_pipeline.domain.photo import new_photo_id
-from photo_pipeline.domain.uploads.batch import Batch
+from photo_pipeline.domain.values.uploads.batch import Batch
 from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, find_all, upsert
 
 _NEWEST: Final = [("place", DESCENDING)]

@@ -10,13 +10,13 @@ from typing import Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel, ReplaceOne
 
-from photo_pipeline.domain.removal.blocklist import (
+from photo_pipeline.domain.rules.removal.blocklist import (
     BlocklistEntry,
     HashedPicture,
     Likeness,
     matching_label,
 )
-from photo_pipeline.domain.removal.fingerprint import Fingerprint
+from photo_pipeline.domain.values.pictures.fingerprint import Fingerprint
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
 

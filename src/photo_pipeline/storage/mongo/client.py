@@ -26,9 +26,9 @@ from pymongo.errors import (
 from pymongo.read_concern import ReadConcern
 
 from photo_pipeline.errors import IndexRefusedError, SettingsError, StoreUnavailableError
-from photo_pipeline.running.lifecycle import run_in_background
-from photo_pipeline.settings.url_in_file import UrlInFile
-from photo_pipeline.text.connection_errors import plain_reason
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.settings.url_in_file import UrlInFile
+from photo_pipeline.runtime.text.connection_errors import plain_reason
 
 log = structlog.get_logger()
 

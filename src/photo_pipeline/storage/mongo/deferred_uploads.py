@@ -7,7 +7,7 @@ from typing import Final
 from pymongo import ASCENDING
 
 from photo_pipeline.domain.photo import Position, utc_now
-from photo_pipeline.domain.status import UNFINISHED
+from photo_pipeline.domain.values.status import UNFINISHED
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.queries.photo_indexes import DEFERRED, DEFERRED_KEYS
 

@@ -12,10 +12,10 @@ from typing import Any, Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
-from photo_pipeline.domain.claims import JobRef
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.runs.job import JobAction, JobState, StoredJob
-from photo_pipeline.domain.runs.reprocessing import RerunPlan
+from photo_pipeline.domain.rules.runs.job import JobAction, JobState, StoredJob
+from photo_pipeline.domain.rules.runs.reprocessing import RerunPlan
+from photo_pipeline.domain.values.claims import JobRef
 from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.long_values import LongValues

@@ -19,8 +19,8 @@ from pymongo.server_type import SERVER_TYPE
 
 from photo_pipeline.clock import unix_time
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.domain.shares import Share
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.domain.values.pipeline import PIPELINE
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.mongo.access.credentials import SHARES, unexpired_shares
 from photo_pipeline.storage.mongo.client import Database, mongo_errors

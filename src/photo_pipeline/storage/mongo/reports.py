@@ -8,8 +8,8 @@ from typing import Final
 from pymongo import IndexModel
 
 from photo_pipeline.domain.photo import Photo, Report
-from photo_pipeline.domain.removal.trash import SAVED_FIELDS
-from photo_pipeline.domain.reports import MAX_COUNTED_REFERENCES, Reports, hash_reference
+from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
+from photo_pipeline.domain.rules.reports import MAX_COUNTED_REFERENCES, Reports, hash_reference
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.retention import UNTIL

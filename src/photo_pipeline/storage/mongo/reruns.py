@@ -5,7 +5,7 @@ from datetime import datetime
 
 from pymongo import ASCENDING
 
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.queries.paging import read_pages
 

@@ -11,10 +11,10 @@ from typing import Final
 
 from pymongo import ASCENDING, IndexModel
 
-from photo_pipeline.domain.owners import Usage, UsageChange
 from photo_pipeline.domain.photo import CLOSED, ErasureScope, Photo, Preservation, utc_now
-from photo_pipeline.domain.removal.trash import SAVED_FIELDS
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
+from photo_pipeline.domain.values.owners import Usage, UsageChange
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.installation.state import MongoSubscriberUses

@@ -15,9 +15,9 @@ from pymongo.errors import OperationFailure
 
 from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.search.index_keys import PRESET, SOURCES, keys_of
-from photo_pipeline.domain.search.label_rules import allowed_labels
-from photo_pipeline.domain.search.terms import SearchTerms
+from photo_pipeline.domain.rules.index_keys import PRESET, SOURCES, keys_of
+from photo_pipeline.domain.values.search.label_rules import allowed_labels
+from photo_pipeline.domain.values.search.terms import SearchTerms
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors, update_one
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.photo_changes import search_fields

@@ -6,9 +6,9 @@ from typing import Final
 
 from pymongo import ASCENDING
 
-from photo_pipeline.domain.changes import NO_TEXTS
-from photo_pipeline.domain.owners import owner_hash
-from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
+from photo_pipeline.domain.rules.changes import NO_TEXTS
+from photo_pipeline.domain.values.owners import owner_hash
+from photo_pipeline.domain.values.status import VERDICT_EVENTS, EventType, PhotoStatus
 from photo_pipeline.storage.mongo.client import Database, find_all, mongo_errors, update_one
 from photo_pipeline.storage.mongo.photo_changes import changed_keys
 from photo_pipeline.storage.mongo.queries.paging import read_pages

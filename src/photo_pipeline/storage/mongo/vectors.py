@@ -12,7 +12,7 @@ from typing import Any, Final
 from pymongo import ASCENDING, IndexModel
 from pymongo.errors import DuplicateKeyError
 
-from photo_pipeline.domain.search.vectors import MODEL
+from photo_pipeline.domain.rules.vectors import MODEL
 from photo_pipeline.storage.mongo.client import Database, Document, create_indexes, mongo_errors
 from photo_pipeline.storage.mongo.queries.paging import read_pages
 from photo_pipeline.storage.vectors import KEEP_REMOVALS

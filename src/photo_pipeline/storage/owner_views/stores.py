@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from photo_pipeline.domain.owners import owner_hash
-from photo_pipeline.domain.uploads.batch import Batch
+from photo_pipeline.domain.values.owners import owner_hash
+from photo_pipeline.domain.values.uploads.batch import Batch
 from photo_pipeline.storage.mongo.access.credentials import Download
 from photo_pipeline.storage.owner_views.photos import OwnerPhotos
 

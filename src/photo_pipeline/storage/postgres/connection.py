@@ -12,8 +12,8 @@ from typing import Final, TypeAlias
 import asyncpg
 from asyncpg.connect_utils import SessionAttribute
 
-from photo_pipeline.settings import each_host
-from photo_pipeline.settings.postgres_url import socket_folder, url_parameter
+from photo_pipeline.runtime.settings import each_host
+from photo_pipeline.runtime.settings.postgres_url import socket_folder, url_parameter
 from photo_pipeline.storage.postgres.errors import DRIVER_ERRORS, SqlNames, most_telling, translate
 
 CONNECT_TIMEOUT_S: Final = 3.0  # for each host

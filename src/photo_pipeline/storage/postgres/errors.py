@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 import asyncpg
 
 from photo_pipeline.errors import PhotoPipelineError, SearchUnavailableError
-from photo_pipeline.text.connection_errors import plain_reason
+from photo_pipeline.runtime.text.connection_errors import plain_reason
 
 DRIVER_ERRORS: Final = (
     OSError,  # includes TimeoutError

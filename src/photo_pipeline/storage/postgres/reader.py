@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Final
 
-from photo_pipeline.domain.search.messages import SCORE_DIGITS, Hit
+from photo_pipeline.domain.messages.search import SCORE_DIGITS, Hit
 from photo_pipeline.errors import SearchUnavailableError
 from photo_pipeline.storage.postgres.connection import PostgresSession
 from photo_pipeline.storage.postgres.state import IndexState, read_state

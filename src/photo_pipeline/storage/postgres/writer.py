@@ -6,7 +6,7 @@ from contextlib import asynccontextmanager
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from photo_pipeline.domain.search.vectors import DIMENSIONS
+from photo_pipeline.domain.rules.vectors import DIMENSIONS
 from photo_pipeline.storage.postgres.connection import Connection, PostgresSession
 from photo_pipeline.storage.postgres.state import IndexState, read_state
 

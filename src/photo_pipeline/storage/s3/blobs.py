@@ -16,9 +16,9 @@ import structlog
 from obstore.exceptions import BaseError
 
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, StorageDownError
-from photo_pipeline.running.lifecycle import finish_all
-from photo_pipeline.settings.environment import with_storage_key
-from photo_pipeline.settings.s3_url import S3Url
+from photo_pipeline.runtime.lifecycle import finish_all
+from photo_pipeline.runtime.settings.environment import with_storage_key
+from photo_pipeline.runtime.settings.s3_url import S3Url
 from photo_pipeline.storage.blobs import (
     CHUNK_BYTES,
     ORIGINALS,

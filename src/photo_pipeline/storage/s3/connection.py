@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final, Self
 from obstore.store import S3Store
 from yarl import URL
 
-from photo_pipeline.settings.s3_url import S3Url
+from photo_pipeline.runtime.settings.s3_url import S3Url
 from photo_pipeline.storage.blobs import checked_key
 from photo_pipeline.storage.s3.credentials import CredentialSource, find_credential_source
 

@@ -21,13 +21,13 @@ import obstore
 from aiohttp import ClientConnectorError, ClientResponse
 
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, StorageDownError
-from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.settings.s3_url import S3Url
+from photo_pipeline.runtime.backoff import backoff_s
+from photo_pipeline.runtime.settings.s3_url import S3Url
+from photo_pipeline.runtime.text.connection_errors import plain_reason
 from photo_pipeline.storage.blobs import CHUNK_BYTES
 from photo_pipeline.storage.s3 import signed_requests
 from photo_pipeline.storage.s3.connection import RETRY_TIME, S3Folder
 from photo_pipeline.storage.s3.errors import s3_errors
-from photo_pipeline.text.connection_errors import plain_reason
 
 _NEXT: Final = "{*}NextContinuationToken"
 # Matches a leading, trailing or double slash, the segments "." and "..", and control characters.

@@ -15,8 +15,8 @@ from functools import reduce
 from typing import Final, Self
 from urllib.parse import quote, urlencode, urlsplit
 
-from photo_pipeline.settings.environment import with_storage_key
-from photo_pipeline.settings.s3_url import S3Url
+from photo_pipeline.runtime.settings.environment import with_storage_key
+from photo_pipeline.runtime.settings.s3_url import S3Url
 from photo_pipeline.storage.blobs import LINK_VALID_S, PresignedUrl
 from photo_pipeline.storage.s3.connection import S3Folder
 from photo_pipeline.storage.s3.credentials import S3Credentials

@@ -13,7 +13,7 @@ from playwright.async_api import Browser, Locator, Page, expect
 from photo_pipeline.api.access.api_keys.keys import key_line
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.client import Client
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.browser import pinch, swipe, violations
 from support.notices import PHONE, notice
 from support.ocr_model import ocr_model_folder

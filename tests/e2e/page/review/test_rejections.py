@@ -8,9 +8,9 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 from playwright.async_api import Page, Route, expect
 
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import DETECT, StageSlot, TimelineEntry, utc_now
-from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.status import EventType, PhotoStatus, StageStatus
 from support.api import Client, api_over
 from support.browser import Seen, violations
 from support.page_service import picture

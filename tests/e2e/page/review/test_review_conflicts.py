@@ -7,8 +7,8 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 from playwright.async_api import Browser, Page, Route, expect
 
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.status import PhotoStatus
 from support.api import Client, api_over
 from support.browser import route_once
 from support.page_service import picture

@@ -12,7 +12,7 @@ from PIL import Image
 from playwright.async_api import Locator, Page, Route, expect
 
 from photo_pipeline.client import Client
-from photo_pipeline.tools.embedded.servers import EmbeddedServers
+from photo_pipeline.embedded.servers import EmbeddedServers
 from support.browser import violations
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.pictures import save

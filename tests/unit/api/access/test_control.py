@@ -21,7 +21,7 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.proxies import TrustedProxies, parse_group_scopes
 from photo_pipeline.api.endpoints.streams import server_sent_events, websocket
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.photo_lifecycle import PhotoLifecycle

@@ -15,8 +15,8 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.keyless import KeylessAccess
 from photo_pipeline.api.access.opening import open_access
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.running.health.checks import Health
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.health.checks import Health
+from photo_pipeline.runtime.settings import read_settings
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller, http_session

@@ -17,7 +17,7 @@ from photo_pipeline.api.access.opening import open_access
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.errors import SettingsError, StoreUnavailableError
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.storage.mongo.installation import protected_url
 from photo_pipeline.storage.mongo.installation.protected_url import ProtectedUrl
 from support.api import api_over

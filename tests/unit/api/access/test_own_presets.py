@@ -14,7 +14,7 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.presets_reload import following_presets_file
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from support.api import PHOTO, api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller

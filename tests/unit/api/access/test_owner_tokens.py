@@ -10,8 +10,8 @@ from aiohttp.test_utils import TestServer
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
-from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import DETECT, utc_now
+from photo_pipeline.domain.rules import changes
 from photo_pipeline.storage.mongo.access import credentials
 from support.api import api_over
 from support.fakes.stores import FakeSessions

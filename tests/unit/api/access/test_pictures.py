@@ -9,12 +9,12 @@ from aiohttp.test_utils import TestClient, TestServer
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
-from photo_pipeline.domain.document import status_document
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Serve
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import Signer
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.views.document import status_document
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.pipeline import World, make_photo

@@ -2,9 +2,9 @@
 
 import pytest
 
-from photo_pipeline.domain.messages import outcome_of_run
+from photo_pipeline.domain.messages.bodies import outcome_of_run
 from photo_pipeline.domain.presets.preset import Serve
-from photo_pipeline.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
 from support.fakes.keyed_api import finished, keyed_app, operator  # noqa: F401
 from support.owners import Caller
 from support.pipeline import make_photo

@@ -11,7 +11,7 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.domain.presets.preset import Preset, Serve
-from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from support.api import Client, api_over
 from support.fakes.stores import FakeSessions
 from support.pipeline import World, make_photo

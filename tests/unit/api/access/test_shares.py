@@ -20,10 +20,10 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.pictures.content_credentials import Credentials
-from photo_pipeline.settings import read_settings
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import SignedShare, Signer
+from photo_pipeline.domain.values.pictures.content_credentials import Credentials
+from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import SignedShare, Signer
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, Caller
 from support.restricted_site import SETTINGS, RestrictedSite, find_secret, picture, restricted_site

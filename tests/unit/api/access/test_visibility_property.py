@@ -24,14 +24,14 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.detectors import faces_to_blur
-from photo_pipeline.domain.moderation import awaiting
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.stages import load_all
-from photo_pipeline.transforms import detect
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import Signer
-from photo_pipeline.worker.on_demand import Sizes
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.values.moderation import awaiting
+from photo_pipeline.pipeline.stages import load_all
+from photo_pipeline.pipeline.transforms import detect
+from photo_pipeline.pipeline.worker.on_demand import Sizes
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from support.api import api_over
 from support.fakes.stores import FakeSessions, FakeSizeUses
 from support.hdr_photos import hidden_in_gain_map, stored_gain_map, with_gain_map

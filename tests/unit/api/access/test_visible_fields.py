@@ -22,11 +22,11 @@ from photo_pipeline.api.contract.parts import EXAMPLES
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.endpoints.photos.listing import PhotoPage
 from photo_pipeline.api.streaming.frames import Snapshot, SnapshotOfAll
-from photo_pipeline.domain.document import StatusDocument, status_document
-from photo_pipeline.domain.messages import StatusEvent, StatusHint
+from photo_pipeline.domain.messages.bodies import StatusEvent, StatusHint
 from photo_pipeline.domain.photo import StageSlot
 from photo_pipeline.domain.views.detection import Detection
-from photo_pipeline.http.problems import json_response
+from photo_pipeline.domain.views.document import StatusDocument, status_document
+from photo_pipeline.runtime.http.problems import json_response
 from support.call_count import at_most_calls
 from support.pipeline import make_photo
 

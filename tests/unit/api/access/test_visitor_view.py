@@ -18,9 +18,9 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
 from photo_pipeline.api.services.search.visitor_search import VISITOR_TERMS
-from photo_pipeline.domain.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import SearchTerms
 from photo_pipeline.domain.views.visitor import VisitorPhoto, visitor_photo
-from photo_pipeline.urls.public_url import UNKNOWN
+from photo_pipeline.runtime.urls.public_url import UNKNOWN
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller

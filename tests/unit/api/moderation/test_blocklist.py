@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.api.endpoints.blocklist import MAX_PICTURES
-from photo_pipeline.domain.removal.blocklist import MAX_BLOCKED, Likeness
+from photo_pipeline.domain.rules.removal.blocklist import MAX_BLOCKED, Likeness
 from support.api import Client
 from support.pipeline import World
 

@@ -9,8 +9,13 @@ from typing import Any
 import pytest
 from PIL import Image, ImageOps
 
-from photo_pipeline.domain import changes
-from photo_pipeline.domain.moderation import (
+from photo_pipeline.domain.photo import DETECT, Photo, utc_now
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.rules.removal.blocklist import HashedPicture, blocklist_entry
+from photo_pipeline.domain.rules.runs.editing import run_edited, with_edit
+from photo_pipeline.domain.rules.verdicts import on_edit
+from photo_pipeline.domain.values.moderation import (
     DoubtfulLabel,
     Gate,
     Moderation,
@@ -19,16 +24,11 @@ from photo_pipeline.domain.moderation import (
     awaiting,
     blocklist_label_of,
 )
-from photo_pipeline.domain.photo import DETECT, Photo, utc_now
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.removal.blocklist import HashedPicture, blocklist_entry
-from photo_pipeline.domain.runs.editing import run_edited, with_edit
-from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
-from photo_pipeline.domain.verdicts import on_edit
-from photo_pipeline.stages.detect import DetectParameters, detect
-from photo_pipeline.worker.execution.stage_runner import with_slot
-from photo_pipeline.workflows.blocklist_matching import label_to_hold
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.stage import ORIGINAL, Output, Stage
+from photo_pipeline.pipeline.stages.detect import DetectParameters, detect
+from photo_pipeline.pipeline.worker.execution.stage_runner import with_slot
+from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 from support.api import Client
 from support.copies import CHANGES, QUARTER_TURNS, as_jpeg, hashed, notice, sample
 from support.pipeline import Tiny, World, make_photo, recorded, tiny_stage

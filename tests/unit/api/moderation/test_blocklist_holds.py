@@ -5,10 +5,10 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.stage import ORIGINAL, Output, Stage
 from photo_pipeline.errors import StoreUnavailableError
 from support.api import Client
 from support.pipeline import WAYS, Tiny, World, make_photo, recorded, tiny_stage

@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from photo_pipeline.domain.dead_letters.replay import deletion_message_ids
-from photo_pipeline.domain.removal.takedowns import TakedownKind, takedowns_of
-from photo_pipeline.domain.status import EventType
+from photo_pipeline.domain.messages.dead_letters.replay import deletion_message_ids
+from photo_pipeline.domain.rules.removal.takedowns import TakedownKind, takedowns_of
+from photo_pipeline.domain.values.status import EventType
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import make_photo
 

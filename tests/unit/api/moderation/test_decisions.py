@@ -5,12 +5,12 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition, StageSlot, utc_now
-from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.stage import ANIMATED
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.stage import ANIMATED
+from photo_pipeline.domain.values.status import PhotoStatus
 from support.api import Client
 from support.pipeline import World, make_photo
 

@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator, Sequence
 
 import pytest
 
-from photo_pipeline.domain.removal.trash import photo_restored
+from photo_pipeline.domain.rules.removal.trash import photo_restored
 from photo_pipeline.storage.photos import Selection
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 

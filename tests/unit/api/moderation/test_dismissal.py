@@ -4,9 +4,9 @@ import bson
 import pytest
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.runs.editing import with_edit
-from photo_pipeline.workflows import reporting
+from photo_pipeline.domain.rules.runs.editing import with_edit
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.storage.operations import reporting
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 
 pytestmark = pytest.mark.mongodb

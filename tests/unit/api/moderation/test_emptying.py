@@ -8,10 +8,10 @@ from unittest.mock import ANY, AsyncMock
 
 import pytest
 
-from photo_pipeline.domain.actor import Actor
 from photo_pipeline.domain.photo import CLOSED, ErasureScope, Photo, Removal, utc_now
+from photo_pipeline.domain.values.actor import Actor
 from photo_pipeline.errors import BlobUnavailableError, StorageFullError
-from photo_pipeline.workflows import emptying, takedowns
+from photo_pipeline.storage.operations import emptying, takedowns
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.waiting import until
 

@@ -3,7 +3,7 @@
 import pytest
 from PIL import Image
 
-from photo_pipeline.tools.client.kept_photos import describe_kept
+from photo_pipeline.cli.remote.kept_photos import describe_kept
 from support.fakes.site import fake_site  # noqa: F401
 from support.pictures import save
 

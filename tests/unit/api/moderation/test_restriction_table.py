@@ -19,10 +19,10 @@ from photo_pipeline.api.endpoints.moderation.deciding import ReviewBody
 from photo_pipeline.api.endpoints.owners import OwnerBody
 from photo_pipeline.api.endpoints.photos.editing import Edits
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.runs.job import JobAction
+from photo_pipeline.domain.rules.runs.job import JobAction
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
 from support.restricted_site import Request, RestrictedSite, Subject, find_secret, restricted_site
 
 pytestmark = pytest.mark.mongodb

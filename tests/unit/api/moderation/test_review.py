@@ -12,19 +12,19 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.one_photo import stream_photo
-from photo_pipeline.domain.messages import outcome_event
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict, awaiting, decided
+from photo_pipeline.domain.messages.bodies import outcome_event
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.removal.blocklist import listed_picture
-from photo_pipeline.domain.review_changes import photo_judged
-from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.stage import ORIGINAL, Output, Stage
-from photo_pipeline.domain.status import EventType, PhotoStatus
+from photo_pipeline.domain.rules.removal.blocklist import listed_picture
+from photo_pipeline.domain.rules.review_changes import photo_judged
+from photo_pipeline.domain.rules.runs.reprocessing import rerun
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict, awaiting, decided
+from photo_pipeline.domain.values.stage import ORIGINAL, Output, Stage
+from photo_pipeline.domain.values.status import EventType, PhotoStatus
 from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.pipeline.outbox import dispatch, start_background
 from photo_pipeline.reconcile.outbox import flush_outbox
-from photo_pipeline.workflows.blocklist_matching import label_to_hold
-from photo_pipeline.workflows.outbox import dispatch, start_background
+from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 from support.api import Client
 from support.fakes.dead_letters import FakeDeadLetters, make_case
 from support.fakes.faults import FaultInjector, Meanwhile

@@ -8,10 +8,15 @@ import pytest
 
 import photo_pipeline
 from photo_pipeline.api.access.end_users.permissions import WRITABLE
-from photo_pipeline.domain.moderation import Gate, Moderation
-from photo_pipeline.domain.texts.fields import EDITABLE, EDITABLE_DETAILS, TAKEN_AT, TextLayers
+from photo_pipeline.domain.values.moderation import Gate, Moderation
+from photo_pipeline.domain.values.texts.fields import (
+    EDITABLE,
+    EDITABLE_DETAILS,
+    TAKEN_AT,
+    TextLayers,
+)
 from photo_pipeline.domain.views.review_item import review_item
-from photo_pipeline.urls.public_url import UNKNOWN
+from photo_pipeline.runtime.urls.public_url import UNKNOWN
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import make_photo
 

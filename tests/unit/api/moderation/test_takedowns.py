@@ -8,11 +8,11 @@ import pytest
 from aiohttp import web
 
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import StorageFullError
-from photo_pipeline.workflows.takedowns import record_takedowns_of
+from photo_pipeline.storage.operations.takedowns import record_takedowns_of
 from support.api import Client, api_over
 from support.pipeline import STAGES, World, make_photo
 

@@ -5,10 +5,10 @@ from functools import partial
 
 import pytest
 
-from photo_pipeline.domain.changes import metadata_read
+from photo_pipeline.backup.recovery.repeating import repeated_restriction
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.removal.takedowns import TakedownKind, latest, takedowns_of
-from photo_pipeline.domain.runs.restoring import repeated_restriction
+from photo_pipeline.domain.rules.changes import metadata_read
+from photo_pipeline.domain.rules.removal.takedowns import TakedownKind, latest, takedowns_of
 from support.pipeline import FUSED
 from support.text_site import (  # noqa: F401
     CHECKS,

@@ -3,7 +3,7 @@
 import aiohttp
 import pytest
 
-from photo_pipeline.domain.changes import PurgeCause
+from photo_pipeline.domain.rules.changes import PurgeCause
 from support.api import PHOTO
 from support.fakes.site import WITH_TRASH, WITHOUT_TRASH, FakeSite, fake_site  # noqa: F401
 

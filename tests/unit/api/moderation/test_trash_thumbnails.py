@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.domain.photo import Photo, StageSlot
-from photo_pipeline.domain.removal.trash import thumbnail_of
+from photo_pipeline.domain.rules.removal.trash import thumbnail_of
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.owners import Caller
 

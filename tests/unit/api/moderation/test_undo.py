@@ -5,9 +5,9 @@ from typing import Any
 import pytest
 from PIL import Image
 
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Erasure
-from photo_pipeline.domain.removal.erasure import erased_photo
+from photo_pipeline.domain.rules.removal.erasure import erased_photo
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pictures import save
 from support.recovery import takedown_recovery

@@ -9,14 +9,14 @@ from aiohttp.test_utils import TestClient, TestServer
 from PIL import Image
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.moderation import awaiting
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.removal.blocklist import listed_picture
-from photo_pipeline.domain.stage import Output
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.rules.removal.blocklist import listed_picture
+from photo_pipeline.domain.values.moderation import awaiting
+from photo_pipeline.domain.values.stage import Output
 from photo_pipeline.imaging.analysis.perceptual_hash import phash
-from photo_pipeline.stages import load
+from photo_pipeline.pipeline.stages import load
 from support.api import Client, api_over
 from support.codes import code
 from support.paths import SAMPLES

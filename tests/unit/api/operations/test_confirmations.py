@@ -28,7 +28,7 @@ ID = "01a20000-0000-7000-8000-000000000000"
 async def run_command(command, key, monkeypatch, **options) -> int:
     """Run a command up to the start of its job, which no role would finish."""
     monkeypatch.setenv("PHOTO_API_KEY", key.secret)
-    monkeypatch.setattr("photo_pipeline.tools.client.jobs._show_until_finished", lambda *_, **__: 0)
+    monkeypatch.setattr("photo_pipeline.cli.remote.jobs._show_until_finished", lambda *_, **__: 0)
     return await asyncio.to_thread(command, url=key.url, **options)
 
 

@@ -3,8 +3,8 @@
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.rules.changes import photo_deleted
 from support.api import api_over
 from support.fakes.dead_letters import make_case
 from support.pipeline import World, make_photo

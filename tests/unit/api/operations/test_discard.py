@@ -7,7 +7,7 @@ from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.endpoints.dead_letters import discard
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.dead_letters.case_file import CaseState
+from photo_pipeline.domain.messages.dead_letters.case_file import CaseState
 from photo_pipeline.domain.photo import utc_now
 from support.api import api_over
 from support.fakes.dead_letters import died, make_case

@@ -7,8 +7,8 @@ import pytest
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import new_photo_id
-from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.status import PhotoStatus
 from support.api import Client
 from support.pipeline import World, make_photo
 

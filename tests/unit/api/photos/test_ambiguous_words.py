@@ -7,7 +7,7 @@ import pytest
 
 from photo_pipeline.client import Client as ServiceClient
 from photo_pipeline.client.responses import Job, parse
-from photo_pipeline.domain.search.words import MAX_WORD_LENGTH
+from photo_pipeline.domain.values.search.words import MAX_WORD_LENGTH
 from support.api import Client
 from support.pipeline import World, make_photo
 

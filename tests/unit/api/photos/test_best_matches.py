@@ -11,19 +11,19 @@ from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search import best_matches
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.messages.search import SearchRequest, SearchResponse
 from photo_pipeline.domain.photo import StageSlot
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
-from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.search.vectors import DIMENSIONS
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.domain.rules.vectors import DIMENSIONS
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.settings.sections import SearchSettings
 from photo_pipeline.search.demeaning import PERSON_FILE, classifier
 from photo_pipeline.search.index import VectorIndex
 from photo_pipeline.search.live_index import LiveIndex
 from photo_pipeline.search.server import SearchServer
-from photo_pipeline.settings.sections import SearchSettings
 from support.api import Client, api_over
 from support.owners import Caller
 from support.pipeline import World, make_photo

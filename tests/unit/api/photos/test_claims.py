@@ -9,8 +9,8 @@ from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
 from photo_pipeline.api.access.control import AccessControl
-from photo_pipeline.domain.claims import MAX_CLAIMS
 from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.values.claims import MAX_CLAIMS
 from photo_pipeline.errors import QuotaExceededError
 from support.api import PHOTO, api_over
 from support.fakes.site import PRESETS, WITH_TRASH, FakeSite, fake_site  # noqa: F401

@@ -3,7 +3,7 @@
 import pytest
 from PIL import Image
 
-from photo_pipeline.domain.pictures.edit import MAX_COVERED_REGIONS
+from photo_pipeline.domain.values.pictures.edit import MAX_COVERED_REGIONS
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pictures import save
 

@@ -12,8 +12,8 @@ from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.endpoints.photos import days as days_endpoint
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import first_id, utc_now
+from photo_pipeline.domain.rules import changes
 from support.api import Client, api_over
 from support.pipeline import World, make_photo
 

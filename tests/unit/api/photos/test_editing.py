@@ -8,16 +8,21 @@ import pytest
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, MAX_ALT_TEXT_LENGTH
-from photo_pipeline.domain.changes import photo_deleted, photo_edited, stage_done, stage_started
 from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
-from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.stage import Subject
-from photo_pipeline.domain.status import EventType, PhotoStatus
-from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
+from photo_pipeline.domain.rules.changes import (
+    photo_deleted,
+    photo_edited,
+    stage_done,
+    stage_started,
+)
+from photo_pipeline.domain.rules.runs.reprocessing import rerun
+from photo_pipeline.domain.values.stage import Subject
+from photo_pipeline.domain.values.status import EventType, PhotoStatus
+from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.imaging.metadata.file_metadata import Metadata
 from photo_pipeline.imaging.metadata.manifests import find_manifests
 from photo_pipeline.imaging.metadata.upload import Upload
-from photo_pipeline.stages import load
+from photo_pipeline.pipeline.stages import load
 from support.api import Client
 from support.pipeline import World, make_photo
 from support.waiting import DEADLINE_S

@@ -9,8 +9,8 @@ import pytest
 from PIL import Image
 
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.pictures.edit import PhotoEdit
-from photo_pipeline.domain.runs.editing import moved_focal_point, requested_edit
+from photo_pipeline.domain.rules.runs.editing import moved_focal_point, requested_edit
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
 from photo_pipeline.imaging.decode.opening import open_noted
 from support.pictures import save
 from support.pipeline import make_photo

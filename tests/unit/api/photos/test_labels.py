@@ -7,7 +7,7 @@ import pytest
 from aiohttp import web
 
 from photo_pipeline.domain.photo import first_id
-from photo_pipeline.domain.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import SearchTerms
 from support.api import Client, api_over
 from support.labels import allowing
 from support.pipeline import World, make_photo

@@ -12,8 +12,8 @@ import pytest
 from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.domain.owners import Usage
 from photo_pipeline.domain.photo import Photo, Removal, utc_now
+from photo_pipeline.domain.values.owners import Usage
 from photo_pipeline.reconcile.retained_files import empty_expired
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from support.api import PHOTO, api_over

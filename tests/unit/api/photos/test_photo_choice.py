@@ -6,7 +6,7 @@ import pytest
 
 from photo_pipeline.api.services.search.photo_choice import MAX_IDS
 from photo_pipeline.api.services.search.photo_query import MAX_EXACT_VALUES, PhotoTerms
-from photo_pipeline.http.validation import MAX_VALUES
+from photo_pipeline.runtime.http.validation import MAX_VALUES
 from support.api import Client
 from support.pipeline import World, make_photo
 

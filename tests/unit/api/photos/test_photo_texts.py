@@ -10,9 +10,9 @@ from aiohttp import FormData
 
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.api.access.end_users.visible_fields import visible
-from photo_pipeline.domain.changes import metadata_read
-from photo_pipeline.domain.document import status_document
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.rules.changes import metadata_read
+from photo_pipeline.domain.views.document import status_document
 from support.api import PHOTO, Client
 from support.pipeline import World, make_photo
 

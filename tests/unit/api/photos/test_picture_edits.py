@@ -12,18 +12,18 @@ from aiohttp.test_utils import TestClient, TestServer
 from PIL import Image
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.content_credentials.certificate import read_certificate
-from photo_pipeline.domain.moderation import awaiting
+from photo_pipeline.backup.recovery.files import replace_files
+from photo_pipeline.backup.verify.photo_check import PhotoCheck
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.removal.blocklist import listed_picture
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.rules.removal.blocklist import listed_picture
+from photo_pipeline.domain.values.moderation import awaiting
 from photo_pipeline.errors import UnreadableImageError
-from photo_pipeline.stages import load_all
+from photo_pipeline.imaging.content_credentials.certificate import read_certificate
+from photo_pipeline.pipeline.stages import load_all
+from photo_pipeline.pipeline.worker.sandbox.inputs import step_inputs
 from photo_pipeline.storage.inventory import recorded_files
-from photo_pipeline.tools.recovery.files import replace_files
-from photo_pipeline.tools.verify.photo_check import PhotoCheck
-from photo_pipeline.worker.sandbox.inputs import step_inputs
 from support.api import Client, api_over
 from support.certificates import make_certificate
 from support.pictures import gaussian_noise, save

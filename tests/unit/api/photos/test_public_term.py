@@ -6,13 +6,13 @@ from typing import Any
 import pytest
 from aiohttp import web
 
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.pictures.content_credentials import Credentials
 from photo_pipeline.domain.presets.preset import Preset, Serve
-from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import Signer
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.pictures.content_credentials import Credentials
+from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from support.api import Client, api_over
 from support.pipeline import World, make_photo
 from support.renditions import slot_with

@@ -12,9 +12,9 @@ from photo_pipeline.api.endpoints.photos import status
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.photo_choice import SHOWN_IDS
 from photo_pipeline.domain.photo import PhotoError, first_id
-from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.running import poller
+from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.runtime import poller
 from support.api import Client
 from support.pipeline import World, make_photo
 from support.polling import poll_quickly

@@ -6,10 +6,10 @@ from itertools import count
 import pytest
 
 from photo_pipeline.api.services import Services
-from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
+from photo_pipeline.domain.rules.sizes.on_demand import Size, sized_picture
 from photo_pipeline.errors import UnreadableImageError
+from photo_pipeline.pipeline.webhooks.purge import outdates_pictures
 from photo_pipeline.storage.blobs import size_key
-from photo_pipeline.webhooks.purge import outdates_pictures
 from support.fakes.faults import FaultInjector
 from support.fakes.outbox import outbox_of
 from support.pipeline import FUSED

@@ -11,13 +11,13 @@ from aiohttp.test_utils import TestServer
 
 from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
 from photo_pipeline.api.access.control import AccessControl
-from photo_pipeline.domain.changes import metadata_read
 from photo_pipeline.domain.photo import Erasure, Photo, utc_now
-from photo_pipeline.domain.pictures.edit import PhotoEdit
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.search.index_keys import KEYS_VERSION, SOURCES
-from photo_pipeline.domain.search.name_order import name_key
-from photo_pipeline.domain.texts.fields import TextLayers
+from photo_pipeline.domain.rules.changes import metadata_read
+from photo_pipeline.domain.rules.index_keys import KEYS_VERSION, SOURCES
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.search.name_order import name_key
+from photo_pipeline.domain.values.texts.fields import TextLayers
 from photo_pipeline.imaging.metadata.sidecar import read_sidecars
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys

@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
+from photo_pipeline.cli.remote.jobs import run_job
 from photo_pipeline.errors import SettingsError
-from photo_pipeline.tools.client.jobs import run_job
 from support.api import Client
 from support.pipeline import World, make_photo
 

@@ -12,14 +12,14 @@ from urllib.parse import parse_qsl
 import pytest
 
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
-from photo_pipeline.domain.claims import Claim, JobRef, only
 from photo_pipeline.domain.photo import CLOSED, Photo, PhotoError, Position, first_id, utc_now
 from photo_pipeline.domain.presets.preset import Preset, make_presets
-from photo_pipeline.domain.provenance import Origin
-from photo_pipeline.domain.removal.erasure import erased_terms
-from photo_pipeline.domain.removal.trash import new_trash, photo_trashed
-from photo_pipeline.domain.search.terms import SearchTerms
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus, StageStatus
+from photo_pipeline.domain.rules.removal.erasure import erased_terms
+from photo_pipeline.domain.rules.removal.trash import new_trash, photo_trashed
+from photo_pipeline.domain.values.claims import Claim, JobRef, only
+from photo_pipeline.domain.values.provenance import Origin
+from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus, StageStatus
 from photo_pipeline.storage.photos import Selection
 from support.api import Client
 from support.pipeline import STAGES, World, make_photo

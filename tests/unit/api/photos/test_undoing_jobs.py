@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from photo_pipeline.domain.removal.takedowns import Takedown, TakedownKind, latest
+from photo_pipeline.domain.rules.removal.takedowns import Takedown, TakedownKind, latest
 from photo_pipeline.storage.blobs import shard_of
 from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.storage.takedown_files import list_takedowns, with_details

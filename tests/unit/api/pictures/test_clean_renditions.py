@@ -10,7 +10,7 @@ import pytest
 from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import key_line
 from photo_pipeline.api.access.caller import Scope
-from photo_pipeline.domain.pictures.on_demand import WIDTHS, Size, negotiated_picture
+from photo_pipeline.domain.rules.sizes.on_demand import WIDTHS, Size, negotiated_picture
 from support.owners import KEYS
 from support.watermarked_site import is_watermarked, watermarked_site
 

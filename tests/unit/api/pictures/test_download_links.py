@@ -16,8 +16,8 @@ from photo_pipeline.api.access.end_users.owner_slots import Limit
 from photo_pipeline.api.endpoints.pictures import download_links
 from photo_pipeline.client import Client, RefusedError, SyncClient
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.storage.mongo.access import credentials
 from support import restricted_site
 from support.watermarked_site import WatermarkedSite, grey_photo, watermarked_site

@@ -6,7 +6,7 @@ import pytest
 
 from photo_pipeline.api.endpoints.pictures.caching import PRIVATE_CACHE
 from photo_pipeline.api.endpoints.pictures.stored_file import sized_file
-from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
+from photo_pipeline.domain.rules.sizes.on_demand import Size, sized_picture
 from support.api import Client
 from support.pipeline import World, make_photo, resizable_photo
 

@@ -11,8 +11,8 @@ from aiohttp import ClientPayloadError
 
 from photo_pipeline.api.endpoints.pictures.zipping import contents
 from photo_pipeline.api.services.search import photo_choice
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo, new_photo_id
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError
 from support.api import Client
 from support.pipeline import World, make_photo

@@ -11,16 +11,16 @@ from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX, TOKEN
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.pictures import served_photos
 from photo_pipeline.api.services.pictures.served_photos import MAX_KEPT_AGE_S, ServedPhotos
-from photo_pipeline.domain.document import status_document, version
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
 from photo_pipeline.domain.presets.preset import Serve
+from photo_pipeline.domain.rules.sizes.on_demand import Size, sized_picture
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.views.document import status_document, version
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
-from photo_pipeline.settings import HttpSettings
+from photo_pipeline.runtime.settings import HttpSettings
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from photo_pipeline.storage.blobs import size_key
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import Signer
 from support.api import Client, api_over
 from support.fakes.fixtures import photo_with_sizes  # noqa: F401
 from support.fakes.photos import FakePhotos

@@ -17,8 +17,8 @@ from photo_pipeline.api.access.proxies import EVERYONE, TrustedProxies
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.endpoints import all_endpoints, documentation
 from photo_pipeline.api.server.app import MAX_URL_BYTES, serving
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.presets.preset import Serve
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller

@@ -8,12 +8,12 @@ from aiohttp import web
 from aiohttp.test_utils import TestClient
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Serve
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from photo_pipeline.storage.blobs import LINK_VALID_S, PresignedUrl
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import Signer
 from support.api import api_over
 from support.pipeline import STAGES, World, make_photo
 

@@ -17,10 +17,10 @@ from photo_pipeline.api.endpoints.pictures.caching import (
     rendition_cache,
 )
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
-from photo_pipeline.settings import HttpSettings
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.runtime.settings import HttpSettings
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.blobs import LINK_VALID_S
-from photo_pipeline.urls.public_url import PublicUrl
 from support.api import api_over
 from support.pipeline import World, make_photo
 

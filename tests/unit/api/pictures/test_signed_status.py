@@ -4,8 +4,8 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.domain.presets.preset import Preset, Serve
-from photo_pipeline.urls.public_url import PublicUrl
-from photo_pipeline.urls.signed_urls import Signer
+from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.signed_urls import Signer
 from support.api import api_over
 from support.pipeline import World, make_photo
 

@@ -9,16 +9,16 @@ from aiohttp.test_utils import TestClient, TestServer
 from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.pictures import sizes_in_use
-from photo_pipeline.domain.document import (
+from photo_pipeline.domain.messages.bodies import SizeMessage
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.rules.sizes.on_demand import Size, sized_picture
+from photo_pipeline.domain.views.document import (
     legacy_picture_version,
     picture_version,
     status_document,
     version,
 )
-from photo_pipeline.domain.messages import SizeMessage
-from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.pictures.on_demand import Size, sized_picture
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.storage.blobs import size_key
 from support.api import SETTINGS, Client, api_over
 from support.fakes.fixtures import photo_with_sizes  # noqa: F401

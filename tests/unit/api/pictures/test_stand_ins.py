@@ -9,9 +9,9 @@ from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.endpoints.pictures import sizing, stand_ins
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, sized_picture
+from photo_pipeline.domain.rules.sizes.on_demand import Size, SizedPicture, sized_picture
+from photo_pipeline.pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.storage.blobs import size_key
 from support.api import Client, api_over
 from support.fakes.fixtures import photo_with_sizes  # noqa: F401

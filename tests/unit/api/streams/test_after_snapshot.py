@@ -16,11 +16,11 @@ from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.streaming import all_photos, change_feed
-from photo_pipeline.domain.changes import photo_deleted, photo_edited
-from photo_pipeline.domain.messages import latest_event
+from photo_pipeline.domain.messages.bodies import latest_event
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.domain.rules.changes import photo_deleted, photo_edited
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.runtime.lifecycle import run_in_background
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller

@@ -16,7 +16,7 @@ from cachetools import FIFOCache
 from photo_pipeline.api.streaming import change_feed
 from photo_pipeline.api.streaming.all_photos import stream_all_photos
 from photo_pipeline.api.streaming.change_feed import OVERLAP, ChangeFeed, Inbox, running_change_feed
-from photo_pipeline.domain.messages import StatusEvent, latest_event
+from photo_pipeline.domain.messages.bodies import StatusEvent, latest_event
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import StoreUnavailableError
 from support.fakes.photos import FakePhotos

@@ -7,7 +7,7 @@ from structlog.testing import capture_logs
 
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import ChangeHeader, HintRouter
-from photo_pipeline.domain.messages import StatusHint, latest_event, status_hint
+from photo_pipeline.domain.messages.bodies import StatusHint, latest_event, status_hint
 from photo_pipeline.storage.photos import RevisionAndOwner
 from support.fakes.photos import FakePhotos
 from support.pipeline import make_photo

@@ -17,9 +17,9 @@ from photo_pipeline.api.streaming.all_photos import (
 from photo_pipeline.api.streaming.change_feed import ChangeFeed, ClientTooSlow, Inbox
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.one_photo import check_since, read_revision, stream_photo
-from photo_pipeline.domain.changes import photo_requeued
-from photo_pipeline.domain.messages import StatusEvent, latest_event
+from photo_pipeline.domain.messages.bodies import StatusEvent, latest_event
 from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.rules.changes import photo_requeued
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.storage.photos import Photos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle

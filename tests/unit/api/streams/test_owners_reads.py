@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.queries.photo_indexes import INDEXES
 from photo_pipeline.storage.photos import Selection

@@ -19,7 +19,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming import hints
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.running import poller
+from photo_pipeline.runtime import poller
 from photo_pipeline.storage.mongo.access.credentials import MongoSessions
 from support.api import api_over
 from support.owners import KEYS, OPERATOR, Caller

@@ -23,10 +23,10 @@ from photo_pipeline.api.streaming import change_feed, one_photo
 from photo_pipeline.api.streaming.change_feed import ChangeFeed, running_change_feed
 from photo_pipeline.api.streaming.hints import HintRouter, Hints
 from photo_pipeline.api.streaming.summaries import RecentSummaries
-from photo_pipeline.domain.messages import StatusEvent, status_hint
+from photo_pipeline.domain.messages.bodies import StatusEvent, status_hint
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.urls.public_url import PublicUrl
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from support.api import Client, partial_app
 from support.fakes.photos import FakePhotos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle

@@ -1,8 +1,8 @@
 from datetime import UTC, datetime
 
 from photo_pipeline.api.streaming.throughput import WINDOW_S, StageThroughput
-from photo_pipeline.domain.messages import StatusEvent
-from photo_pipeline.domain.status import EventType
+from photo_pipeline.domain.messages.bodies import StatusEvent
+from photo_pipeline.domain.values.status import EventType
 
 
 class Clock:

@@ -12,8 +12,8 @@ from photo_pipeline.api.uploading.fields import (
     parse_metadata,
 )
 from photo_pipeline.api.uploading.file_names import MAX_NAME_LENGTH, plain_name
-from photo_pipeline.domain.uploads.batch import parse_batch
-from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
+from photo_pipeline.domain.values.uploads.batch import parse_batch
+from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
 from photo_pipeline.errors import FieldTooLargeError, InvalidRequestError
 
 

@@ -11,9 +11,9 @@ from multidict import CIMultiDict, CIMultiDictProxy
 
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.idempotency import MAX_KEY_LENGTH, REPLAYED, idempotency_key
-from photo_pipeline.domain.changes import photo_deleted
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.changes import photo_deleted
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import (
     InvalidRequestError,
     OverloadedError,

@@ -8,7 +8,7 @@ from aiohttp.test_utils import TestClient, TestServer
 from PIL import Image
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.pictures.formats import FORMATS, parse_formats
+from photo_pipeline.domain.values.pictures.formats import FORMATS, parse_formats
 from support.api import PHOTO, api_over
 from support.dng import dng
 from support.pictures import save

@@ -11,8 +11,8 @@ from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import Keyring, Scope, key_line, make_key, parse_keys
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.errors import StoreUnavailableError
 from support.api import PHOTO, Client, api_over
 from support.fakes.stores import FakeSessions

@@ -13,7 +13,7 @@ from photo_pipeline.api.access.control import _CALLER
 from photo_pipeline.api.endpoints.uploads.photos import upload_photo
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.runs import Accepted
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
 from support.api import PHOTO, api_over, multipart

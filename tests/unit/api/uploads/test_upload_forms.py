@@ -11,9 +11,9 @@ from structlog.testing import capture_logs
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.fields import FIELD_BYTES
 from photo_pipeline.api.uploading.form import MAX_PARTS
-from photo_pipeline.domain import changes
 from photo_pipeline.domain.photo import RESIZE
-from photo_pipeline.domain.trace_context import Trace
+from photo_pipeline.domain.rules import changes
+from photo_pipeline.domain.values.trace_context import Trace
 from support.api import PHOTO, Client
 from support.pipeline import World
 

@@ -15,8 +15,6 @@ from photo_pipeline.api.access.api_keys.keys import (
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.document import StatusDocument
-from photo_pipeline.domain.moderation import Flag, Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import (
     Photo,
     PhotoError,
@@ -25,7 +23,9 @@ from photo_pipeline.domain.photo import (
     TimelineEntry,
     utc_now,
 )
-from photo_pipeline.domain.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.domain.values.moderation import Flag, Gate, Moderation, Verdict
+from photo_pipeline.domain.values.status import EventType, PhotoStatus, StageStatus
+from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from support.api import api_over

@@ -6,7 +6,6 @@ from typing import Any
 import pytest
 
 from photo_pipeline.api.endpoints.pictures.stored_file import rendition_file
-from photo_pipeline.domain.changes import Change, PurgeCause
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.combining import (
     preset_before_detection,
@@ -17,12 +16,13 @@ from photo_pipeline.domain.presets.combining import (
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import stores_text
 from photo_pipeline.domain.presets.visibility import allows_vector
-from photo_pipeline.domain.runs.reprocessing import rerun
-from photo_pipeline.domain.stage import Picture
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.changes import Change, PurgeCause
+from photo_pipeline.domain.rules.runs.reprocessing import rerun
+from photo_pipeline.domain.values.stage import Picture
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import InvalidPresetError
-from photo_pipeline.http.cache_policy import PRIVATE_NO_CACHE
-from photo_pipeline.worker.execution.stage_runner import make_rendition, with_slot
+from photo_pipeline.pipeline.worker.execution.stage_runner import make_rendition, with_slot
+from photo_pipeline.runtime.http.cache_policy import PRIVATE_NO_CACHE
 from support.pipeline import make_photo
 from support.presets import STAGES, preset_with
 

@@ -4,7 +4,7 @@ from itertools import permutations
 
 from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.stages import load_all
+from photo_pipeline.pipeline.stages import load_all
 
 RELEASED = ["labels", "faces", "unsafe", "objects"]
 

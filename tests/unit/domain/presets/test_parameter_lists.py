@@ -12,7 +12,7 @@ from photo_pipeline.domain.presets.rendition import RenditionParameters
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.presets.stored import on_demand_options
-from photo_pipeline.stages import load_all
+from photo_pipeline.pipeline.stages import load_all
 from support.presets import preset_with
 
 NOT_IN_ON_DEMAND_OPTIONS = {

@@ -6,11 +6,11 @@ from typing import Any, Literal
 import pytest
 from pydantic import Field
 
-from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import Preset, Presets, make_presets
-from photo_pipeline.domain.stage import ORIGINAL, Output, Parameters, Stage
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.stage import ORIGINAL, Output, Parameters, Stage
 from photo_pipeline.errors import InvalidPresetError, UnknownPresetError
-from photo_pipeline.stages import load
+from photo_pipeline.pipeline.stages import load
 
 
 def _presets(tables: dict[str, Any]) -> Presets:

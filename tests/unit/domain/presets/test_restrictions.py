@@ -5,8 +5,6 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.changes import photo_requeued
-from photo_pipeline.domain.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.combining import (
     preset_before_detection,
@@ -15,12 +13,14 @@ from photo_pipeline.domain.presets.combining import (
     preset_in_trash,
 )
 from photo_pipeline.domain.presets.detect import DetectParameters
-from photo_pipeline.domain.presets.plans import Plans
 from photo_pipeline.domain.presets.preset import Preset, Serve, make_presets
 from photo_pipeline.domain.presets.restrictions import added_restrictions
-from photo_pipeline.domain.runs.reprocessing import PlannedPreset, rerun_at_once
-from photo_pipeline.domain.verdicts import on_upload
-from photo_pipeline.stages import load_all
+from photo_pipeline.domain.rules.changes import photo_requeued
+from photo_pipeline.domain.rules.preset_plans import Plans
+from photo_pipeline.domain.rules.runs.reprocessing import PlannedPreset, rerun_at_once
+from photo_pipeline.domain.rules.verdicts import on_upload
+from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.pipeline.stages import load_all
 from support.pipeline import make_photo
 
 STAGES = load_all()

@@ -11,9 +11,9 @@ from photo_pipeline.domain.presets.combining import (
     preset_in_trash,
 )
 from photo_pipeline.domain.presets.preset import Preset, Presets, make_presets
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.errors import InvalidPresetError
-from photo_pipeline.stages import load
+from photo_pipeline.pipeline.stages import load
 from support.pipeline import tiny_stage
 
 VISION = replace(tiny_stage(ORIGINAL, "heat-map"), in_every_preset=False)

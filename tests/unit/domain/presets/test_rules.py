@@ -6,7 +6,9 @@ from typing import Any, Final
 
 import pytest
 
-from photo_pipeline.domain.moderation import (
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.presets.preset import make_presets
+from photo_pipeline.domain.values.moderation import (
     Gate,
     Moderation,
     Verdict,
@@ -14,11 +16,9 @@ from photo_pipeline.domain.moderation import (
     decided,
     judged,
 )
-from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.errors import InvalidPresetError
-from photo_pipeline.stages import load
-from photo_pipeline.stages.detect import STAGE
+from photo_pipeline.pipeline.stages import load
+from photo_pipeline.pipeline.stages.detect import STAGE
 
 MET: Final = {"kind": "rule", "name": "weapon"}
 NOT_CHECKED: Final = {**MET, "checked": False}

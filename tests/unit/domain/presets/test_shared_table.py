@@ -12,7 +12,7 @@ from photo_pipeline.domain.presets.preset import Presets
 from photo_pipeline.domain.presets.shared import make_site_presets
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.roles.presets_file import read_plans
-from photo_pipeline.settings import read_settings
+from photo_pipeline.runtime.settings import read_settings
 from support.paths import ROOT
 from support.presets import STAGES
 

@@ -11,10 +11,10 @@ from photo_pipeline.domain.presets.preset import Preset, make_presets
 from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.presets.stored import rendition_names
 from photo_pipeline.domain.presets.visibility import Restriction
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.pipeline.stages.watermark import looks
 from photo_pipeline.roles.presets_file import read_plans
-from photo_pipeline.settings import read_settings
-from photo_pipeline.stages.watermark import looks
+from photo_pipeline.runtime.settings import read_settings
 from support.pictures import gaussian_noise, save
 from support.pipeline import tiny_stage
 from support.presets import STAGES, preset_with

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.search.index_keys import (
+from photo_pipeline.domain.rules.index_keys import (
     KEYS_VERSION,
     MAX_KEY_LENGTH,
     MAX_KEYS,

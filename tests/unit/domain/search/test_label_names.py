@@ -5,9 +5,9 @@ import pytest
 from photo_pipeline.api.services.languages import label_names, languages
 from photo_pipeline.detectors.labels import GROUPS, NAMES
 from photo_pipeline.detectors.vocabulary import vocabulary
-from photo_pipeline.domain.search.label_names import LabelNames
-from photo_pipeline.domain.search.terms import as_tag
-from photo_pipeline.text.locales import LABELS
+from photo_pipeline.domain.values.search.label_names import LabelNames
+from photo_pipeline.domain.values.search.terms import as_tag
+from photo_pipeline.runtime.text.locales import LABELS
 from support.paths import ROOT
 
 PACKAGE = ROOT / "src" / "photo_pipeline"

@@ -6,10 +6,9 @@ import pytest
 
 from photo_pipeline.detectors.labels import GROUPS
 from photo_pipeline.detectors.vocabulary import vocabulary
-from photo_pipeline.domain.document import status_document
-from photo_pipeline.domain.moderation import Gate, Moderation
 from photo_pipeline.domain.photo import DETECT, StageSlot
-from photo_pipeline.domain.search.label_rules import (
+from photo_pipeline.domain.values.moderation import Gate, Moderation
+from photo_pipeline.domain.values.search.label_rules import (
     ANIMALS,
     IMAGENET,
     NEVER,
@@ -18,10 +17,11 @@ from photo_pipeline.domain.search.label_rules import (
     allow_labels,
     shown_facts,
 )
-from photo_pipeline.domain.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.views.document import status_document
 from photo_pipeline.domain.views.review_item import review_item
 from photo_pipeline.domain.views.summary import summary
-from photo_pipeline.urls.public_url import UNKNOWN
+from photo_pipeline.runtime.urls.public_url import UNKNOWN
 from support.labels import allowing
 from support.pipeline import make_photo
 

@@ -3,7 +3,7 @@
 import pytest
 
 from photo_pipeline.detectors.vocabulary import named_tags, vocabulary
-from photo_pipeline.domain.search.tag_names import SYNONYMS
+from photo_pipeline.domain.values.search.tag_names import SYNONYMS
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from photo_pipeline.domain.search.words import count_words, has_word, index_words, split_words
+from photo_pipeline.domain.values.search.words import (
+    count_words,
+    has_word,
+    index_words,
+    split_words,
+)
 
 
 def finds(query, text):

@@ -12,8 +12,8 @@ from typing import Any
 import pytest
 from PIL import Image, ImageCms, ImageFile
 
-from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.encoding import Encoding
+from photo_pipeline.domain.values.pictures.formats import FORMATS
 from photo_pipeline.errors import (
     EmptyFileError,
     PhotoPipelineError,

@@ -10,7 +10,7 @@ import pytest
 import rawpy
 from PIL import Image, ImageOps
 
-from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
 from photo_pipeline.errors import TooManyPixelsError, UnreadableImageError, UnsupportedFormatError
 from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import profile_from_cicp
 from photo_pipeline.imaging.decode.opening import open_noted, open_upright

@@ -12,7 +12,7 @@ import pytest
 from PIL import Image
 from PIL.TiffImagePlugin import COMPRESSION_INFO
 
-from photo_pipeline.domain.pictures.formats import FORMATS
+from photo_pipeline.domain.values.pictures.formats import FORMATS
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.decode.opening import open_noted
 from photo_pipeline.imaging.decode.probe import probe

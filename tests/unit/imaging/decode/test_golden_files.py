@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from photo_pipeline.stages.resize import ResizeParameters, resize
+from photo_pipeline.pipeline.stages.resize import ResizeParameters, resize
 from support.colour_difference import ciede2000, lab, ssim
 from support.paths import ROOT
 

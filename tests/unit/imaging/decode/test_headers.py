@@ -258,8 +258,8 @@ NO_DECODERS = """
 import sys
 import time
 from photo_pipeline.roles import api
-from photo_pipeline.domain.pipeline import PIPELINE
-from photo_pipeline.stages import load
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.pipeline.stages import load
 for name in PIPELINE:
     load(name)
 print(*{"PIL._webp", "PIL._avif", "_pillow_heif", "numpy"} & sys.modules.keys())

@@ -18,8 +18,8 @@ from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.decode.jpeg.truncation import hold_back_end
 from photo_pipeline.imaging.decode.opening import Opened, open_noted, open_upright
 from photo_pipeline.imaging.decode.probe import probe
-from photo_pipeline.stages.resize import ResizeParameters, resize
-from photo_pipeline.stages.watermark import WatermarkParameters, watermark
+from photo_pipeline.pipeline.stages.resize import ResizeParameters, resize
+from photo_pipeline.pipeline.stages.watermark import WatermarkParameters, watermark
 from support.hdr_photos import with_segment
 from support.paths import ROOT, SAMPLES
 from support.pictures import save

@@ -22,10 +22,10 @@ from contextlib import suppress
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.decode.opening import open_noted
 from photo_pipeline.imaging.decode.out_of_memory import is_out_of_memory
-from photo_pipeline.stages.resize import ResizeParameters
-from photo_pipeline.transforms.resize import resize
-from photo_pipeline.worker.sandbox.memory import report_out_of_memory_crashes
-from photo_pipeline.worker.sandbox.protocol import OUT_OF_MEMORY_STATUS
+from photo_pipeline.pipeline.stages.resize import ResizeParameters
+from photo_pipeline.pipeline.transforms.resize import resize
+from photo_pipeline.pipeline.worker.sandbox.memory import report_out_of_memory_crashes
+from photo_pipeline.pipeline.worker.sandbox.protocol import OUT_OF_MEMORY_STATUS
 
 def decode():
     return open_noted(data).notes

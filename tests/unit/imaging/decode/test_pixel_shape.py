@@ -10,7 +10,7 @@ from PIL import Image, ImageDraw
 from photo_pipeline.imaging.decode.animation import open_frames
 from photo_pipeline.imaging.decode.opening import displayed_size, open_upright
 from photo_pipeline.imaging.decode.probe import probe
-from photo_pipeline.stages.resize import ResizeParameters, resize
+from photo_pipeline.pipeline.stages.resize import ResizeParameters, resize
 from support.pictures import save
 
 WIDTH, HEIGHT = 400, 300  # of the picture with square pixels

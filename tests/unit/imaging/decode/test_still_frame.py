@@ -7,7 +7,7 @@ from PIL import Image, ImageStat
 
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.imaging.decode.opening import open_upright
-from photo_pipeline.stages.resize import STAGE
+from photo_pipeline.pipeline.stages.resize import STAGE
 from support.pictures import save
 
 PICTURE = Image.linear_gradient("L").resize((120, 80)).convert("RGB")

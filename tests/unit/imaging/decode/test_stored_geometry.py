@@ -13,8 +13,8 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from photo_pipeline.domain.pictures.decoding import DecoderVersion
-from photo_pipeline.domain.pictures.edit import PhotoEdit
+from photo_pipeline.domain.values.pictures.decoding import DecoderVersion
+from photo_pipeline.domain.values.pictures.edit import PhotoEdit
 from photo_pipeline.imaging.decode.animation import open_frames
 from photo_pipeline.imaging.decode.legacy import decoding_as
 from photo_pipeline.imaging.decode.opening import displayed_size, open_noted, open_upright

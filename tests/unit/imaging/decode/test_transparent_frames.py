@@ -8,11 +8,11 @@ import pytest
 from PIL import Image
 from PIL.PngImagePlugin import Blend, Disposal
 
-from photo_pipeline.domain.stage import ORIGINAL
+from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.imaging.decode.animation import open_frames
 from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.imaging.decode.opening import open_upright
-from photo_pipeline.stages import load
+from photo_pipeline.pipeline.stages import load
 from support.paths import SAMPLES
 from support.pictures import save
 

@@ -15,7 +15,7 @@ from PIL.PngImagePlugin import PngInfo
 from pydantic import ValidationError
 
 from photo_pipeline.domain.presets.metadata import FIELDS, MAX_FIELD, Group, MetadataParameters
-from photo_pipeline.domain.stage import ORIGINAL, Output, Subject
+from photo_pipeline.domain.values.stage import ORIGINAL, Output, Subject
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.metadata.exif import make_exif
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata, save_options
@@ -23,7 +23,7 @@ from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.imaging.metadata.upload import read_upload
 from photo_pipeline.imaging.metadata.xmp import xmp_items
 from photo_pipeline.imaging.metadata.xmp_packet import make_xmp
-from photo_pipeline.stages.resize import STAGE, ResizeParameters, resize
+from photo_pipeline.pipeline.stages.resize import STAGE, ResizeParameters, resize
 from support.labelled_photos import SOURCE_TYPE, packet
 from support.paths import SAMPLES
 from support.pictures import save

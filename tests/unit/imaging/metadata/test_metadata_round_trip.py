@@ -8,12 +8,12 @@ import pytest
 from PIL import Image
 
 from photo_pipeline.domain.presets.metadata import FIELDS, SENT, Keepable, MetadataParameters
-from photo_pipeline.domain.stage import ORIGINAL, Subject
+from photo_pipeline.domain.values.stage import ORIGINAL, Subject
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.encode import WRITTEN
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata, save_options
 from photo_pipeline.imaging.metadata.upload import fitted, read_upload
-from photo_pipeline.stages import resize, watermark
+from photo_pipeline.pipeline.stages import resize, watermark
 from support.pictures import save
 
 PICTURE = Image.new("RGB", (8, 8), "teal")

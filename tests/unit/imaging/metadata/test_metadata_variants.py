@@ -8,15 +8,15 @@ from PIL import ExifTags, Image
 from PIL.PngImagePlugin import PngInfo
 
 from photo_pipeline.api.uploading.sidecar import parse_sidecar
-from photo_pipeline.content_credentials.embedding import inserted, removed, wrapped
-from photo_pipeline.content_credentials.jumbf import superbox
-from photo_pipeline.domain.texts.camera import describe_camera
+from photo_pipeline.domain.values.texts.camera import describe_camera
 from photo_pipeline.imaging.checks.privacy import privacy
+from photo_pipeline.imaging.content_credentials.embedding import inserted, removed, wrapped
+from photo_pipeline.imaging.content_credentials.jumbf import superbox
 from photo_pipeline.imaging.metadata.exif import make_exif
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
 from photo_pipeline.imaging.metadata.upload import read_upload
 from photo_pipeline.imaging.metadata.xmp import read_packet
-from photo_pipeline.stages.resize import ResizeParameters, resize
+from photo_pipeline.pipeline.stages.resize import ResizeParameters, resize
 from support.labelled_photos import packet
 from support.pictures import save
 

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 from PIL import Image
 
-from photo_pipeline.domain.receipt import Receipt
-from photo_pipeline.domain.stage import Picture
+from photo_pipeline.domain.values.receipt import Receipt
+from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.errors import PrivacyViolationError
 from photo_pipeline.imaging.checks.fidelity import Made, Reference
 from photo_pipeline.imaging.checks.privacy import privacy

@@ -21,9 +21,9 @@ from photo_pipeline.api.access.api_keys.keys import (
 )
 from photo_pipeline.api.access.caller import parse_scopes
 from photo_pipeline.errors import SettingsError, reading_setting
-from photo_pipeline.running.health.checks import Health
-from photo_pipeline.running.reloading import reloading
-from photo_pipeline.text.user_input import read_text
+from photo_pipeline.runtime.health.checks import Health
+from photo_pipeline.runtime.reloading import reloading
+from photo_pipeline.runtime.text.user_input import read_text
 
 log = structlog.get_logger()
 

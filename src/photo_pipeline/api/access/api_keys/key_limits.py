@@ -4,8 +4,8 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields
 from typing import TYPE_CHECKING, Final, Self
 
-from photo_pipeline.domain.names import DEFAULT_PRESET, NAME, OWN_PRESETS, VISITOR
-from photo_pipeline.text.user_input import find_word, parse_word
+from photo_pipeline.domain.values.names import DEFAULT_PRESET, NAME, OWN_PRESETS, VISITOR
+from photo_pipeline.runtime.text.user_input import find_word, parse_word
 
 if TYPE_CHECKING:  # the command `key` would wait for the import of all presets
     from photo_pipeline.domain.presets.preset import Preset, Presets

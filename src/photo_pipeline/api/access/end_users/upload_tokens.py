@@ -9,7 +9,7 @@ from photo_pipeline.api.access.api_keys.keys import Keyring, digest_of
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.api.access.request_log import log_actor
 from photo_pipeline.api.access.rules import rule_of
-from photo_pipeline.domain.actor import Actor
+from photo_pipeline.domain.values.actor import Actor
 from photo_pipeline.errors import UnknownUploadAddressError
 from photo_pipeline.storage.mongo.access.credentials import MongoUploadUrls, StoredUploadUrl
 

@@ -15,9 +15,9 @@ from pydantic import BaseModel
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.end_users.permissions import EndUser
-from photo_pipeline.domain.document import LinksDocument, StatusDocument
 from photo_pipeline.domain.photo import PhotoError, StageError
-from photo_pipeline.domain.status import REPORT_EVENTS, EventType
+from photo_pipeline.domain.values.status import REPORT_EVENTS, EventType
+from photo_pipeline.domain.views.document import LinksDocument, StatusDocument
 
 _PHOTO: Final = (
     "id status revision filename folder owner batch content_type bytes width height preset "

@@ -11,7 +11,7 @@ from photo_pipeline.api.contract.asyncapi import messages as specs
 from photo_pipeline.api.contract.asyncapi.messages import MessageSpec, amqp
 from photo_pipeline.api.contract.endpoint import SWITCHING_PROTOCOLS, Endpoint
 from photo_pipeline.api.contract.schemas import Json
-from photo_pipeline.broker.topology import SEARCH, SIZES, Exchange, Names, Queue, Topology
+from photo_pipeline.pipeline.broker.topology import SEARCH, SIZES, Exchange, Names, Queue, Topology
 
 BROKER: Final = "rabbitmq"
 API: Final = "api"

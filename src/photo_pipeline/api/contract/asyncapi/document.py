@@ -41,10 +41,10 @@ from photo_pipeline.api.contract.asyncapi.messages import (
 )
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.schemas import Json, with_schemas
-from photo_pipeline.broker.publisher import CONTENT_TYPE, DELIVERY_MODE
-from photo_pipeline.broker.topology import Names, Topology
 from photo_pipeline.domain.photo import DETECT, RESIZE
-from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
+from photo_pipeline.pipeline.broker.publisher import CONTENT_TYPE, DELIVERY_MODE
+from photo_pipeline.pipeline.broker.topology import Names, Topology
+from photo_pipeline.runtime.urls.public_url import UNKNOWN, PublicUrl
 
 _DESCRIPTION: Final = """\
 The messages between the roles of the pipeline, over RabbitMQ, and from the API to its clients, \

@@ -7,15 +7,14 @@ from pydantic import BaseModel
 
 from photo_pipeline.api.contract.schemas import SCHEMAS, Json
 from photo_pipeline.api.streaming.frames import PhotoFrame, Snapshot, SnapshotOfAll
-from photo_pipeline.broker.publisher import CONTENT_ENCODING, CONTENT_TYPE, DELIVERY_MODE
-from photo_pipeline.domain.amqp_headers import (
+from photo_pipeline.domain.messages.amqp_headers import (
     BrokerDeathHeaders,
     DeadLetterHeaders,
     Headers,
     RepeatHeaders,
     StatusHeaders,
 )
-from photo_pipeline.domain.messages import (
+from photo_pipeline.domain.messages.bodies import (
     DryRunMessage,
     DryRunResponse,
     OutcomeEvent,
@@ -24,8 +23,9 @@ from photo_pipeline.domain.messages import (
     StatusHint,
     WorkMessage,
 )
-from photo_pipeline.domain.search.messages import SearchRequest, SearchResponse
+from photo_pipeline.domain.messages.search import SearchRequest, SearchResponse
 from photo_pipeline.errors import MalformedMessageError
+from photo_pipeline.pipeline.broker.publisher import CONTENT_ENCODING, CONTENT_TYPE, DELIVERY_MODE
 
 PROPERTIES: Final = "AmqpProperties"
 _SHORT_STRING: Final = {"type": "string", "minLength": 1, "maxLength": 255}  # AMQP 0-9-1, 4.2.5.3

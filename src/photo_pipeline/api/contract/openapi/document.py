@@ -17,10 +17,10 @@ from photo_pipeline.api.contract.openapi.operation import (
     operation,
 )
 from photo_pipeline.api.contract.schemas import Json, with_schemas
-from photo_pipeline.domain.messages import OutcomeEvent, StatusEvent
+from photo_pipeline.domain.messages.bodies import OutcomeEvent, StatusEvent
 from photo_pipeline.domain.views.visitor import VisitorPhoto
-from photo_pipeline.http.middleware import REQUEST_ID
-from photo_pipeline.urls.public_url import UNKNOWN, PublicUrl
+from photo_pipeline.runtime.http.middleware import REQUEST_ID
+from photo_pipeline.runtime.urls.public_url import UNKNOWN, PublicUrl
 
 _COMMON_ERROR_ROWS: Final = "\n".join(
     f"| {each.status} | `{each.code}` | {each.detail} |"

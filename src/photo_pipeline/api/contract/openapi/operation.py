@@ -18,9 +18,9 @@ from photo_pipeline.api.contract.openapi.json_schema import DEFAULT, QuerySchema
 from photo_pipeline.api.contract.parts import EXAMPLES, ID, JSON, PHOTO_ID, TEXT, header, in_query
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.http.origins import SAFE_METHODS
-from photo_pipeline.http.middleware import REQUEST_ID
-from photo_pipeline.http.problems import PROBLEM_JSON, Problem
-from photo_pipeline.http.validation import ANY_NAME
+from photo_pipeline.runtime.http.middleware import REQUEST_ID
+from photo_pipeline.runtime.http.problems import PROBLEM_JSON, Problem
+from photo_pipeline.runtime.http.validation import ANY_NAME
 
 _REQUEST_ID: Final = {REQUEST_ID: header("The id of the request in the log.", "5f2c7a")}
 _BYTES: Final = {"type": "string", "format": "binary"}

@@ -13,12 +13,12 @@ from photo_pipeline.api.contract.parts import OPERATION, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.dead_letters import documents
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseState
+from photo_pipeline.domain.messages.dead_letters.case_file import CaseEntry, CaseState
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import read_body
+from photo_pipeline.pipeline.outbox import remove_messages
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import read_body
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
-from photo_pipeline.workflows.outbox import remove_messages
 
 log = structlog.get_logger()
 

@@ -10,9 +10,9 @@ from pydantic import BaseModel, Field
 from pydantic_core import to_json
 
 from photo_pipeline.api.contract.parts import EXAMPLES, in_path, optional_flag
-from photo_pipeline.domain.dead_letters import case_file
-from photo_pipeline.domain.document import BATCH_MEANS, FOLDER_MEANS, UPLOADED_BY_MEANS
+from photo_pipeline.domain.messages.dead_letters import case_file
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.views.document import BATCH_MEANS, FOLDER_MEANS, UPLOADED_BY_MEANS
 from photo_pipeline.storage.estimates import EXACT_UP_TO, any_estimated
 from photo_pipeline.storage.mongo.events.dead_letters import CaseGroup
 

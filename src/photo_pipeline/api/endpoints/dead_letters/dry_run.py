@@ -7,9 +7,9 @@ from pydantic import BaseModel
 
 from photo_pipeline import errors
 from photo_pipeline.api.services import Services
-from photo_pipeline.domain.dead_letters import replay
-from photo_pipeline.domain.dead_letters.case_file import CaseFile
-from photo_pipeline.domain.messages import DryRunError, DryRunMessage
+from photo_pipeline.domain.messages.bodies import DryRunError, DryRunMessage
+from photo_pipeline.domain.messages.dead_letters import replay
+from photo_pipeline.domain.messages.dead_letters.case_file import CaseFile
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
 from photo_pipeline.storage.photos import find_photo

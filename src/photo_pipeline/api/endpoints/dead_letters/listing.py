@@ -14,9 +14,9 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.dead_letters import documents
 from photo_pipeline.api.http import paging
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.dead_letters.case_file import CaseState
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import OneOf, Several, matching, read_query
+from photo_pipeline.domain.messages.dead_letters.case_file import CaseState
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import OneOf, Several, matching, read_query
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
 
 _ANY_STATE: Final = "any"

@@ -19,19 +19,19 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.dead_letters import documents
 from photo_pipeline.api.endpoints.dead_letters.dry_run import DeadLetterTrial, dry_run
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.domain.amqp_headers import RECEIVER, RepeatHeaders
-from photo_pipeline.domain.dead_letters import replay
-from photo_pipeline.domain.dead_letters.case_file import CaseEntry, CaseFile, CaseState
-from photo_pipeline.domain.document import status_document
-from photo_pipeline.domain.messages import deletion_event
+from photo_pipeline.domain.messages.amqp_headers import RECEIVER, RepeatHeaders
+from photo_pipeline.domain.messages.bodies import deletion_event
+from photo_pipeline.domain.messages.dead_letters import replay
+from photo_pipeline.domain.messages.dead_letters.case_file import CaseEntry, CaseFile, CaseState
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.trace_context import trace_of
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.domain.values.trace_context import trace_of
+from photo_pipeline.domain.views.document import status_document
+from photo_pipeline.pipeline.outbox import remove_messages
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import BODY_BYTES, read_body
 from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
+from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 from photo_pipeline.storage.photos import find_photo
-from photo_pipeline.workflows.blocklist_matching import label_to_hold
-from photo_pipeline.workflows.outbox import remove_messages
 
 log = structlog.get_logger()
 

@@ -25,30 +25,34 @@ from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.copies import start_rejecting_copies
 from photo_pipeline.api.services.preserving import PreserveUntil, preserve
 from photo_pipeline.api.services.runs import Ignored, changed_response, ignored_fields
-from photo_pipeline.domain import verdicts
-from photo_pipeline.domain.changes import Change
-from photo_pipeline.domain.document import StatusDocument
-from photo_pipeline.domain.moderation import BY_A_PERSON, Gate, Moderation, Verdict
 from photo_pipeline.domain.photo import Photo, Removal, Replaced
-from photo_pipeline.domain.removal.blocklist import BlocklistEntry, Label, blocklist_entry
-from photo_pipeline.domain.removal.takedowns import (
+from photo_pipeline.domain.rules import verdicts
+from photo_pipeline.domain.rules.changes import Change
+from photo_pipeline.domain.rules.removal.blocklist import BlocklistEntry, Label, blocklist_entry
+from photo_pipeline.domain.rules.removal.takedowns import (
     blocking_of,
     decision_time,
     takedowns_of,
     unblocking_of,
 )
-from photo_pipeline.domain.removal.trash import as_if_restored
-from photo_pipeline.domain.reports import last_undone_decision, open_reports
-from photo_pipeline.domain.review_changes import decision_undone, photo_judged, reports_dismissed
-from photo_pipeline.domain.runs.editing import awaits_pictures
-from photo_pipeline.domain.runs.job import StoredJob
-from photo_pipeline.domain.runs.replacing import file_since
-from photo_pipeline.domain.status import VERDICT_EVENTS, EventType, PhotoStatus
-from photo_pipeline.http.validation import OneOf, read_body
+from photo_pipeline.domain.rules.removal.trash import as_if_restored
+from photo_pipeline.domain.rules.reports import last_undone_decision, open_reports
+from photo_pipeline.domain.rules.review_changes import (
+    decision_undone,
+    photo_judged,
+    reports_dismissed,
+)
+from photo_pipeline.domain.rules.runs.editing import awaits_pictures
+from photo_pipeline.domain.rules.runs.job import StoredJob
+from photo_pipeline.domain.rules.runs.replacing import file_since
+from photo_pipeline.domain.values.moderation import BY_A_PERSON, Gate, Moderation, Verdict
+from photo_pipeline.domain.values.status import VERDICT_EVENTS, EventType, PhotoStatus
+from photo_pipeline.domain.views.document import StatusDocument
+from photo_pipeline.runtime.http.validation import OneOf, read_body
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
+from photo_pipeline.storage.operations.blocklist_matching import find_label
+from photo_pipeline.storage.operations.takedowns import try_to_record
 from photo_pipeline.storage.photos import update_even_in_trash
-from photo_pipeline.workflows.blocklist_matching import find_label
-from photo_pipeline.workflows.takedowns import try_to_record
 
 log = structlog.get_logger()
 

@@ -13,11 +13,11 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http import paging
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.review_items import review_items
-from photo_pipeline.domain.moderation import BY_A_PERSON, Verdict
-from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.values.moderation import BY_A_PERSON, Verdict
+from photo_pipeline.domain.values.owners import OwnerId
 from photo_pipeline.domain.views.review_item import DecisionDocument, ReviewItem
-from photo_pipeline.http.validation import OneOf, Several, read_query
+from photo_pipeline.runtime.http.validation import OneOf, Several, read_query
 from photo_pipeline.storage.photos import DecisionSelection
 
 MAX_BY: Final = 200  # characters of ``by``, which may combine a person's name and a key's name

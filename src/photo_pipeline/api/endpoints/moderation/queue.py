@@ -13,9 +13,9 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import PhotoPageQuery, page_response, read_page
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.review_items import review_items
-from photo_pipeline.domain.reports import ReviewCause
+from photo_pipeline.domain.rules.reports import ReviewCause
 from photo_pipeline.domain.views.review_item import ReviewItem
-from photo_pipeline.http.validation import OneOf, Several, read_query
+from photo_pipeline.runtime.http.validation import OneOf, Several, read_query
 
 
 class ReviewQuery(PhotoPageQuery):

@@ -15,13 +15,17 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.preserving import PreserveUntil, extend_preservation
 from photo_pipeline.api.services.runs import Ignored, changed_response, ignored_fields
-from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.photo import Report
-from photo_pipeline.domain.removal.trash import as_if_restored
-from photo_pipeline.domain.reports import MAX_HOLDS_EVER, MAX_LISTED, MAX_LISTED_EVER
-from photo_pipeline.domain.status import ReportKind
-from photo_pipeline.http.validation import OneOf, read_body
-from photo_pipeline.workflows.reporting import add_report, ineffective_fields, require_appealable
+from photo_pipeline.domain.rules.removal.trash import as_if_restored
+from photo_pipeline.domain.rules.reports import MAX_HOLDS_EVER, MAX_LISTED, MAX_LISTED_EVER
+from photo_pipeline.domain.values.status import ReportKind
+from photo_pipeline.domain.views.document import StatusDocument
+from photo_pipeline.runtime.http.validation import OneOf, read_body
+from photo_pipeline.storage.operations.reporting import (
+    add_report,
+    ineffective_fields,
+    require_appealable,
+)
 
 log = structlog.get_logger()
 

@@ -19,8 +19,8 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.recent import MIN_TTL_S
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.http.problems import json_response
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.storage.estimates import EXACT_UP_TO, any_estimated
 
 _MAY_SEE_A_COUNT: Final = Rule(frozenset({Scope.READ, Scope.REVIEW, Scope.OPERATE}))

@@ -12,9 +12,9 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import JSON, PROBES, TEXT, in_query
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
-from photo_pipeline.http.middleware import METRICS
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.running.health.server import HEALTH, metrics_response, readiness
+from photo_pipeline.runtime.health.server import HEALTH, metrics_response, readiness
+from photo_pipeline.runtime.http.middleware import METRICS
+from photo_pipeline.runtime.http.problems import json_response
 
 
 @Endpoint("GET /healthz", PUBLIC, PROBES)  # load balancers and containers probe without a key

@@ -15,16 +15,16 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, OPERATION, in_path, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.broker.missing_roles import missing_roles
-from photo_pipeline.broker.queue_counts import QueueCount
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import StageStatus
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.running.health.checks import FailedCheck
+from photo_pipeline.domain.values.status import StageStatus
+from photo_pipeline.pipeline.broker.missing_roles import missing_roles
+from photo_pipeline.pipeline.broker.queue_counts import QueueCount
+from photo_pipeline.runtime.health.checks import FailedCheck
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import BODY_BYTES, read_body
+from photo_pipeline.runtime.text.user_input import parse_word
 from photo_pipeline.storage.estimates import EXACT_UP_TO
 from photo_pipeline.storage.mongo.events.purges import PurgeBacklog
-from photo_pipeline.text.user_input import parse_word
 
 log = structlog.get_logger()
 

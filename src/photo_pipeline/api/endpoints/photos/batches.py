@@ -15,10 +15,10 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http.paging import PhotoPageQuery, page_response, read_page
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.search.photo_query import parse_batch_term
-from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import created_at
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.http.validation import read_query
+from photo_pipeline.domain.values.owners import OwnerId
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.runtime.http.validation import read_query
 from photo_pipeline.storage.estimates import any_estimated
 from photo_pipeline.storage.owner_views.photos import OwnerPhotos
 

@@ -18,10 +18,9 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.owner_limits import update_within_limits
 from photo_pipeline.api.services.picture_edits import cover_change, start_run
 from photo_pipeline.api.services.runs import changed_response
-from photo_pipeline.domain.changes import Change, photo_edited
-from photo_pipeline.domain.document import StatusDocument
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.pictures.edit import (
+from photo_pipeline.domain.rules.changes import Change, photo_edited
+from photo_pipeline.domain.values.pictures.edit import (
     MAX_COVERED_REGIONS,
     MAX_OVERHANG,
     UNEDITED,
@@ -29,7 +28,8 @@ from photo_pipeline.domain.pictures.edit import (
     PhotoEdit,
     inside_picture,
 )
-from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.domain.views.document import StatusDocument
+from photo_pipeline.runtime.http.validation import BODY_BYTES, read_body
 
 log = structlog.get_logger()
 

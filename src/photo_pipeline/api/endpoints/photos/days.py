@@ -34,9 +34,9 @@ from photo_pipeline.api.services.search.photo_query import (
     selection_of,
 )
 from photo_pipeline.api.services.search.visitor_search import ViewedTerms, read_search
-from photo_pipeline.domain.search.taken_order import TakenKey
-from photo_pipeline.http.validation import OneOf, Several
-from photo_pipeline.text.user_input import clean, find_word
+from photo_pipeline.domain.values.search.taken_order import TakenKey
+from photo_pipeline.runtime.http.validation import OneOf, Several
+from photo_pipeline.runtime.text.user_input import clean, find_word
 
 UPLOADED: Final = "uploaded"
 

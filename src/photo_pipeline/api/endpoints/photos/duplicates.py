@@ -15,16 +15,16 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, NO_CACHE, PHOTOS, optional_flag
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.document import LinksDocument, links
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.removal.trash import as_if_restored
-from photo_pipeline.domain.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE, hamming
-from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import read_query
+from photo_pipeline.domain.rules.removal.trash import as_if_restored
+from photo_pipeline.domain.values.search.terms import HASH_BITS, MAX_DUPLICATE_DISTANCE, hamming
+from photo_pipeline.domain.values.status import NOT_DELETED
+from photo_pipeline.domain.views.document import LinksDocument, links
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import read_query
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.estimates import Incomplete
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
-from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_DUPLICATES: Final = 100  # in each of the two lists; nobody looks through more
 

@@ -20,10 +20,10 @@ from photo_pipeline.api.services.search.photo_query import (
     selection_of,
 )
 from photo_pipeline.api.services.search.visitor_search import ViewedTerms, read_search
-from photo_pipeline.domain.search.terms import Tag
-from photo_pipeline.domain.status import NOT_DELETED
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import matching
+from photo_pipeline.domain.values.search.terms import Tag
+from photo_pipeline.domain.values.status import NOT_DELETED
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import matching
 from photo_pipeline.storage.estimates import any_estimated
 from photo_pipeline.storage.photos import Selection
 

@@ -26,15 +26,15 @@ from photo_pipeline.api.services.search.photo_query import (
     selection_of,
 )
 from photo_pipeline.api.services.search.visitor_search import ViewedTerms, read_search
-from photo_pipeline.domain.search.messages import SearchRequest
-from photo_pipeline.domain.search.name_order import NamePosition
-from photo_pipeline.domain.search.taken_order import TakenKey
+from photo_pipeline.domain.messages.search import SearchRequest
+from photo_pipeline.domain.values.search.name_order import NamePosition
+from photo_pipeline.domain.values.search.taken_order import TakenKey
 from photo_pipeline.domain.views.summary import Listed, PhotoSummary, without_reserved
 from photo_pipeline.domain.views.visitor import VisitorPhoto
 from photo_pipeline.errors import InvalidQueryError, SearchUnavailableError
-from photo_pipeline.http.validation import OneOf
+from photo_pipeline.runtime.http.validation import OneOf
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
-from photo_pipeline.urls.public_url import PublicUrl
 
 NEWEST: Final = "newest"
 OLDEST: Final = "oldest"

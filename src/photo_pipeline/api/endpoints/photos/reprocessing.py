@@ -21,13 +21,13 @@ from photo_pipeline.api.services.runs import (
 from photo_pipeline.api.uploading.fields import MAX_ALT_TEXT_LENGTH, parse_alt_text
 from photo_pipeline.api.uploading.form import presets_in_query
 from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
-from photo_pipeline.domain.changes import Change, after_edit, photo_edited
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
-from photo_pipeline.domain.removal.takedowns import decision_time
-from photo_pipeline.domain.removal.trash import as_if_restored
-from photo_pipeline.domain.runs.reprocessing import (
+from photo_pipeline.domain.rules.changes import Change, after_edit, photo_edited
+from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.trash import as_if_restored
+from photo_pipeline.domain.rules.runs.reprocessing import (
     PlannedPreset,
     as_requested,
     is_same_preset,
@@ -37,12 +37,12 @@ from photo_pipeline.domain.runs.reprocessing import (
     rerun_at_once,
     rerun_in_trash,
 )
-from photo_pipeline.domain.stage import ALT_TEXT
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.http.validation import BODY_BYTES, read_body
+from photo_pipeline.domain.values.stage import ALT_TEXT
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.runtime.http.validation import BODY_BYTES, read_body
+from photo_pipeline.runtime.text.user_input import clean
+from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 from photo_pipeline.storage.photos import update_even_in_trash
-from photo_pipeline.text.user_input import clean
-from photo_pipeline.workflows.blocklist_matching import label_to_hold
 
 log = structlog.get_logger()
 

@@ -14,8 +14,8 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.owner_limits import update_within_limits
 from photo_pipeline.api.services.runs import changed_response
-from photo_pipeline.domain.document import StatusDocument
-from photo_pipeline.workflows.restoring import restoring_changes
+from photo_pipeline.domain.views.document import StatusDocument
+from photo_pipeline.storage.operations.restoring import restoring_changes
 
 log = structlog.get_logger()
 

@@ -25,8 +25,8 @@ from photo_pipeline.api.services.search.visitor_search import (
     read_search,
     require_public,
 )
-from photo_pipeline.domain.search.messages import SearchRequest
-from photo_pipeline.domain.search.vectors import is_searchable
+from photo_pipeline.domain.messages.search import SearchRequest
+from photo_pipeline.domain.rules.vectors import is_searchable
 from photo_pipeline.domain.views.summary import PhotoSummary
 from photo_pipeline.domain.views.visitor import VisitorPhoto
 

@@ -19,18 +19,18 @@ from photo_pipeline.api.contract.parts import EXAMPLES, ID, NO_CACHE, PHOTOS, he
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.visitor_search import ViewQuery, require_public
-from photo_pipeline.domain.document import StatusDocument, has_signatures, status_document
 from photo_pipeline.domain.photo import Photo, Removal
-from photo_pipeline.domain.removal.trash import as_if_restored
-from photo_pipeline.domain.reports import open_reports
-from photo_pipeline.domain.status import TERMINAL, ReplacementStatus
+from photo_pipeline.domain.rules.removal.trash import as_if_restored
+from photo_pipeline.domain.rules.reports import open_reports
+from photo_pipeline.domain.values.status import TERMINAL, ReplacementStatus
+from photo_pipeline.domain.views.document import StatusDocument, has_signatures, status_document
 from photo_pipeline.domain.views.visitor import visitor_photo
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import read_query
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import read_query
+from photo_pipeline.runtime.text.user_input import parse_seconds
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.photos import RevisionAndOwner
-from photo_pipeline.text.user_input import parse_seconds
-from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_WAIT_S: Final = 60.0  # the largest ``wait`` that is accepted
 MAX_POLL_S: Final = 45.0

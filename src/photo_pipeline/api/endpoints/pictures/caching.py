@@ -3,9 +3,9 @@
 from dataclasses import dataclass
 from typing import Final, assert_never
 
-from photo_pipeline.domain.shares import Share
-from photo_pipeline.http.cache_policy import PRIVATE_NO_CACHE, PRIVATE_NO_STORE, CachePolicy
-from photo_pipeline.settings import HttpSettings
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.runtime.http.cache_policy import PRIVATE_NO_CACHE, PRIVATE_NO_STORE, CachePolicy
+from photo_pipeline.runtime.settings import HttpSettings
 
 _DAY_S: Final = 86_400
 _YEAR_S: Final = 365 * _DAY_S

@@ -8,8 +8,8 @@ from photo_pipeline.api.contract.parts import EXAMPLES, PHOTO_ID, header, in_hea
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints.pictures.caching import VERSIONED_CACHE
 from photo_pipeline.api.endpoints.pictures.sending import IGNORED_PARAMETERS
-from photo_pipeline.domain.provenance import TDM_POLICY, TDM_RESERVATION
-from photo_pipeline.http.cache_policy import PRIVATE_NO_STORE, TAG_HEADERS
+from photo_pipeline.domain.values.provenance import TDM_POLICY, TDM_RESERVATION
+from photo_pipeline.runtime.http.cache_policy import PRIVATE_NO_STORE, TAG_HEADERS
 from photo_pipeline.storage.blobs import LINK_VALID_S
 
 IMAGE: Final = {"image/*": {"type": "string", "format": "binary"}}

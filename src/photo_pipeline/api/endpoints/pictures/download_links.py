@@ -24,11 +24,11 @@ from photo_pipeline.api.endpoints.pictures.zipping.plan import Member, ZipPlan, 
 from photo_pipeline.api.endpoints.pictures.zipping.response import ZIP, send_chunks, zip_headers
 from photo_pipeline.api.http.ranges import ByteRange, not_modified, requested_part
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.owners import owner_hash
-from photo_pipeline.domain.search.index_keys import filename_key
-from photo_pipeline.domain.shares import Share
-from photo_pipeline.domain.stage import DELIVERY
-from photo_pipeline.http.path_prefix import PUBLIC_URL
+from photo_pipeline.domain.rules.index_keys import filename_key
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.domain.values.owners import owner_hash
+from photo_pipeline.domain.values.stage import DELIVERY
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
 from photo_pipeline.storage.mongo.access.credentials import Download
 
 SECRET: Final = "secret"  # noqa: S105  # a query parameter, because paths are logged

@@ -43,13 +43,13 @@ from photo_pipeline.api.services.search.photo_choice import (
 from photo_pipeline.api.services.search.photo_query import ambiguous_words_field
 from photo_pipeline.api.services.search.visitor_search import require_public
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.pictures.on_demand import Size
-from photo_pipeline.domain.search.words import MAX_WORD_LENGTH
-from photo_pipeline.domain.shares import Share
-from photo_pipeline.domain.stage import DELIVERY, ORIGINAL
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import read_body
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.domain.rules.sizes.on_demand import Size
+from photo_pipeline.domain.values.search.words import MAX_WORD_LENGTH
+from photo_pipeline.domain.values.stage import DELIVERY, ORIGINAL
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import read_body
 from photo_pipeline.storage.mongo.access.credentials import Download
 
 LIFETIME: Final = timedelta(hours=1)  # This is long enough to retry an interrupted download.

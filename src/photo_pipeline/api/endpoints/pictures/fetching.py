@@ -50,15 +50,15 @@ from photo_pipeline.api.endpoints.pictures.stored_file import (
 from photo_pipeline.api.http.origins import allow_any_origin
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.pictures.served_photos import NEEDS_PRIMARY, Served
-from photo_pipeline.domain.document import VERSION
 from photo_pipeline.domain.photo import Removal
-from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE
-from photo_pipeline.domain.pictures.on_demand import WIDTHS
-from photo_pipeline.domain.removal.trash import require_restorable, thumbnail_of, undeleted
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.http.path_prefix import PUBLIC_URL
+from photo_pipeline.domain.rules.removal.trash import require_restorable, thumbnail_of, undeleted
+from photo_pipeline.domain.rules.sizes.on_demand import WIDTHS
+from photo_pipeline.domain.values.pictures.content_credentials import CONTENT_TYPE
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.domain.views.document import VERSION
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.urls.signed_urls import EXPIRY, SHARE, SIGNATURE
 from photo_pipeline.storage.blobs import is_size
-from photo_pipeline.urls.signed_urls import EXPIRY, SHARE, SIGNATURE
 
 log = structlog.get_logger()
 

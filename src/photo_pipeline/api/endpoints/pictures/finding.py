@@ -31,24 +31,24 @@ from photo_pipeline.api.endpoints.pictures.stored_file import (
 )
 from photo_pipeline.api.http.accept import accepted_formats
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.document import (
+from photo_pipeline.domain.photo import Photo, Rendition
+from photo_pipeline.domain.presets.visibility import NOT_FOR_VISITORS, Access
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.domain.rules.sizes.on_demand import Size, SizedPicture, negotiated_picture
+from photo_pipeline.domain.rules.sizes.uncropped import is_uncropped
+from photo_pipeline.domain.values.pictures.content_credentials import EXTENSION, Credentials
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.domain.values.status import TERMINAL
+from photo_pipeline.domain.views.document import (
     VERSION,
     legacy_picture_version,
     picture_version,
     sidecar_url,
     version,
 )
-from photo_pipeline.domain.photo import Photo, Rendition
-from photo_pipeline.domain.pictures.content_credentials import EXTENSION, Credentials
-from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, negotiated_picture
-from photo_pipeline.domain.presets.visibility import NOT_FOR_VISITORS, Access
-from photo_pipeline.domain.shares import Share
-from photo_pipeline.domain.stage import ORIGINAL
-from photo_pipeline.domain.status import TERMINAL
-from photo_pipeline.domain.views.uncropped import is_uncropped
-from photo_pipeline.http.cache_policy import CachePolicy
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.urls.signed_urls import SIGNATURE
+from photo_pipeline.runtime.http.cache_policy import CachePolicy
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.urls.signed_urls import SIGNATURE
 
 _MANIFEST_SUFFIX: Final = f".{EXTENSION}"
 

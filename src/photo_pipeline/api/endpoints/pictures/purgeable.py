@@ -7,9 +7,9 @@ from urllib.parse import unquote
 
 from aiohttp import web
 
-from photo_pipeline.http.cache_policy import CachePolicy, tag_response
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.urls.signed_urls import SIGNATURE
+from photo_pipeline.runtime.http.cache_policy import CachePolicy, tag_response
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.urls.signed_urls import SIGNATURE
 
 _CANONICAL_PATH: Final = re.compile(r"/[a-z]+/(?P<id>[\w-]+)/[\w-][\w.-]*", re.ASCII)
 """A canonical path such as ``/photos/ID/NAME``. Ids and names never need percent-encoding."""

@@ -10,8 +10,8 @@ from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures.stored_file import UNKNOWN_SIZE, StoredFile
 from photo_pipeline.api.http.ranges import ByteRange, not_modified, requested_part
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.provenance import tdm_headers
-from photo_pipeline.http.cache_policy import with_policy
+from photo_pipeline.domain.values.provenance import tdm_headers
+from photo_pipeline.runtime.http.cache_policy import with_policy
 from photo_pipeline.storage.blobs import PictureLinks, stored_size
 
 _FETCH_MODE: Final = "Sec-Fetch-Mode"

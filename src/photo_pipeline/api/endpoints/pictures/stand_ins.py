@@ -9,8 +9,8 @@ from pathlib import PurePosixPath
 from typing import Final, NamedTuple
 
 from photo_pipeline.domain.photo import Rendition
-from photo_pipeline.domain.pictures.on_demand import Size, SizedPicture, sized_picture
-from photo_pipeline.domain.views.uncropped import whole_pictures
+from photo_pipeline.domain.rules.sizes.on_demand import Size, SizedPicture, sized_picture
+from photo_pipeline.domain.rules.sizes.uncropped import whole_pictures
 from photo_pipeline.storage.blobs import Blobs, size_key
 from photo_pipeline.storage.sizes import stored_sizes
 

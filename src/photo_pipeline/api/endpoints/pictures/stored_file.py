@@ -8,11 +8,15 @@ from urllib.parse import quote
 from aiohttp import hdrs
 
 from photo_pipeline.domain.photo import Photo, Rendition
-from photo_pipeline.domain.pictures.content_credentials import CONTENT_TYPE, EXTENSION, Credentials
-from photo_pipeline.domain.pictures.formats import FORMATS
-from photo_pipeline.domain.pictures.on_demand import SizedPicture
-from photo_pipeline.domain.uploads.file_names import with_extension
-from photo_pipeline.http.cache_policy import CachePolicy
+from photo_pipeline.domain.rules.sizes.on_demand import SizedPicture
+from photo_pipeline.domain.values.pictures.content_credentials import (
+    CONTENT_TYPE,
+    EXTENSION,
+    Credentials,
+)
+from photo_pipeline.domain.values.pictures.formats import FORMATS
+from photo_pipeline.domain.values.uploads.file_names import with_extension
+from photo_pipeline.runtime.http.cache_policy import CachePolicy
 from photo_pipeline.storage.blobs import safe_name, size_key
 
 UNKNOWN_SIZE: Final = -1

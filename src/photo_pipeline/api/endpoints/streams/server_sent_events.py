@@ -28,7 +28,7 @@ from photo_pipeline.api.streaming.one_photo import (
     read_revision,
     stream_photo,
 )
-from photo_pipeline.domain.status import TERMINAL
+from photo_pipeline.domain.values.status import TERMINAL
 
 log = structlog.get_logger()
 

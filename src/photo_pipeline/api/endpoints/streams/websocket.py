@@ -29,7 +29,7 @@ from photo_pipeline.api.streaming.one_photo import (
     stream_photo,
 )
 from photo_pipeline.api.streaming.summaries import RecentSummaries
-from photo_pipeline.running.lifecycle import cancel_all
+from photo_pipeline.runtime.lifecycle import cancel_all
 
 log = structlog.get_logger()
 

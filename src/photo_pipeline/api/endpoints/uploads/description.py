@@ -9,11 +9,11 @@ from photo_pipeline.api.contract.parts import JSON, header, in_header
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, MAX_ALT_TEXT_LENGTH, MAX_METADATA_DEPTH
 from photo_pipeline.api.uploading.idempotency import KEY, MAX_KEY_LENGTH, REPLAYED
-from photo_pipeline.domain.names import DEFAULT_PRESET
-from photo_pipeline.domain.pictures.formats import FORMATS
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
-from photo_pipeline.domain.uploads.batch import MAX_BATCH_LENGTH
-from photo_pipeline.domain.uploads.file_names import MAX_FOLDER_LENGTH
+from photo_pipeline.domain.values.names import DEFAULT_PRESET
+from photo_pipeline.domain.values.pictures.formats import FORMATS
+from photo_pipeline.domain.values.uploads.batch import MAX_BATCH_LENGTH
+from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.imaging.metadata import sidecar
 from photo_pipeline.storage.mongo.access.idempotency import KEY_LIFETIME
 

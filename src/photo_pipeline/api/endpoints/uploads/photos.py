@@ -20,8 +20,8 @@ from photo_pipeline.api.services.runs import Accepted, accepted_response
 from photo_pipeline.api.uploading.acceptance import accept
 from photo_pipeline.api.uploading.idempotency import KEY, REPLAYED
 from photo_pipeline.api.uploading.sender import Sender
-from photo_pipeline.domain.pictures.formats import SUPPORTED
 from photo_pipeline.domain.presets.metadata import SENT as TEXT_FIELDS
+from photo_pipeline.domain.values.pictures.formats import SUPPORTED
 
 
 @Endpoint("POST /upload/", for_owners(UPLOAD), PHOTOS)

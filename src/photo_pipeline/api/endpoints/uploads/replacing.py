@@ -1,7 +1,7 @@
 """Accept a new original for a photo.
 
 The new file is a *candidate* until it has passed every stage. Only then does it replace the old
-file; see ``domain/runs/replacing.py``.
+file; see ``domain/rules/runs/replacing.py``.
 """
 
 from contextlib import suppress
@@ -37,13 +37,13 @@ from photo_pipeline.api.uploading.form import (
 )
 from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.sender import Sender
-from photo_pipeline.domain.changes import Change
 from photo_pipeline.domain.photo import Candidate, Photo, StageSlot
-from photo_pipeline.domain.pictures.decoding import DecoderVersion
-from photo_pipeline.domain.runs import replacing, reprocessing
-from photo_pipeline.domain.runs.editing import loses_cover
+from photo_pipeline.domain.rules.changes import Change
+from photo_pipeline.domain.rules.runs import replacing, reprocessing
+from photo_pipeline.domain.rules.runs.editing import loses_cover
+from photo_pipeline.domain.values.pictures.decoding import DecoderVersion
 from photo_pipeline.storage.blobs import replacement_key
-from photo_pipeline.workflows.takedowns import record_text_names
+from photo_pipeline.storage.operations.takedowns import record_text_names
 
 _HOW_TO_CHANGE_PRESET: Final = "first send the preset to POST /photos/{id}/reprocess"
 _FILE_REFUSALS: Final = (

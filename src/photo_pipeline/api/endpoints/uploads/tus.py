@@ -40,12 +40,12 @@ from photo_pipeline.api.uploading.form import (
     refuse_ignored_privacy,
 )
 from photo_pipeline.api.uploading.sender import Sender
-from photo_pipeline.domain.owners import daily_counter
 from photo_pipeline.domain.photo import new_photo_id
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.http.path_prefix import PUBLIC_URL, public_path
-from photo_pipeline.http.problems import problem_of
-from photo_pipeline.http.validation import PRIVATE
+from photo_pipeline.domain.values.owners import daily_counter
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL, public_path
+from photo_pipeline.runtime.http.problems import problem_of
+from photo_pipeline.runtime.http.validation import PRIVATE
 from photo_pipeline.storage.mongo.access.resumable_uploads import (
     IDLE_AFTER_S,
     MAX_UNFINISHED,

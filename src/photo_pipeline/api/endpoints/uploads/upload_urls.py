@@ -44,18 +44,18 @@ from photo_pipeline.api.uploading.form import misplaced_fields, presets_in_query
 from photo_pipeline.api.uploading.idempotency import KEY
 from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.sender import Sender
-from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
 from photo_pipeline.domain.presets.metadata import SENT as TEXT_FIELDS
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.uploads.batch import MAX_BATCH_LENGTH
-from photo_pipeline.http.path_prefix import PUBLIC_URL
-from photo_pipeline.http.problems import json_response
-from photo_pipeline.http.validation import BODY_BYTES, read_body
-from photo_pipeline.settings.field_types import Bytes, Seconds
+from photo_pipeline.domain.values.owners import OwnerId
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.domain.values.uploads.batch import MAX_BATCH_LENGTH
+from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.http.validation import BODY_BYTES, read_body
+from photo_pipeline.runtime.settings.field_types import Bytes, Seconds
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.mongo.access.credentials import EXPIRED_URL_RETENTION, StoredUploadUrl
 from photo_pipeline.storage.photos import find_photo
-from photo_pipeline.urls.public_url import PublicUrl
 
 CREATE_BODY_BYTES: Final = 8 * FIELD_BYTES + BODY_BYTES  # fits JSON-escaped metadata and texts
 DEFAULT_LIFETIME_S: Final = 3600

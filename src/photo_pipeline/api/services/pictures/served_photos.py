@@ -21,9 +21,9 @@ from pydantic import model_serializer
 from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.services.pictures.shared_reads import SharedReads
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.shares import Share
+from photo_pipeline.domain.rules.shares import Share
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
-from photo_pipeline.settings import MIB
+from photo_pipeline.runtime.settings import MIB
 from photo_pipeline.storage.mongo.picture_records import LEFT_OUT, MongoPictureRecords
 
 NEEDS_PRIMARY: Final = "MongoDB: this picture needs the primary, which is unavailable"

@@ -24,10 +24,7 @@ from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.http.paging import EXPECTED_CURSOR, MAX_PAGE
 from photo_pipeline.api.services import Services
 from photo_pipeline.detectors.vocabulary import named_tags
-from photo_pipeline.domain.photo import DETECT, Photo
-from photo_pipeline.domain.presets.stored import extra_tags
-from photo_pipeline.domain.search.label_rules import may_misname_person, shows_person
-from photo_pipeline.domain.search.messages import (
+from photo_pipeline.domain.messages.search import (
     MAX_AMONG,
     MAX_HITS,
     MAX_TEXT_LENGTH,
@@ -36,14 +33,17 @@ from photo_pipeline.domain.search.messages import (
     SearchRequest,
     SearchResponse,
 )
-from photo_pipeline.domain.search.vectors import is_searchable
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.photo import DETECT, Photo
+from photo_pipeline.domain.presets.stored import extra_tags
+from photo_pipeline.domain.rules.vectors import is_searchable
+from photo_pipeline.domain.values.search.label_rules import may_misname_person, shows_person
+from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.domain.views.summary import PhotoSummary, list_item, without_reserved
 from photo_pipeline.domain.views.visitor import VisitorPhoto
 from photo_pipeline.errors import InvalidQueryError, SearchUnavailableError
+from photo_pipeline.runtime.text.user_input import clean
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.photos import Selection
-from photo_pipeline.text.user_input import clean
-from photo_pipeline.urls.public_url import PublicUrl
 
 HITS_PER_ROUND: Final = (1000, MAX_HITS, MAX_HITS, MAX_HITS, MAX_HITS)
 """How many hits to request in each round, until a page is full. Later rounds are needed only if the

@@ -10,8 +10,8 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from photo_pipeline.domain.photo import created_at, first_id
-from photo_pipeline.domain.search.taken_order import AFTER_PERIOD, TakenKey
-from photo_pipeline.domain.texts.capture_time import local_time
+from photo_pipeline.domain.values.search.taken_order import AFTER_PERIOD, TakenKey
+from photo_pipeline.domain.values.texts.capture_time import local_time
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
 
 _DAY: Final = timedelta(days=1)

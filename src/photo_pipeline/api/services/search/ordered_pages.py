@@ -7,12 +7,12 @@ from typing import Annotated, Final
 from pydantic import BeforeValidator, Field
 
 from photo_pipeline.api.http.paging import CURSOR, EXPECTED_CURSOR, PageQuery
-from photo_pipeline.domain.search import name_order, taken_order
-from photo_pipeline.domain.search.name_order import NamePosition
-from photo_pipeline.domain.search.taken_order import TakenKey
+from photo_pipeline.domain.values.search import name_order, taken_order
+from photo_pipeline.domain.values.search.name_order import NamePosition
+from photo_pipeline.domain.values.search.taken_order import TakenKey
 from photo_pipeline.errors import InvalidQueryError
+from photo_pipeline.runtime.text.user_input import clean
 from photo_pipeline.storage.estimates import EXACT_UP_TO
-from photo_pipeline.text.user_input import clean
 
 TAKEN: Final = "taken"
 

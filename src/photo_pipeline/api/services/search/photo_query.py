@@ -11,28 +11,34 @@ from pydantic import AfterValidator, BaseModel, BeforeValidator, Field, WithJson
 from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.languages import label_names
-from photo_pipeline.domain.owners import OwnerId
 from photo_pipeline.domain.photo import first_id, utc_now
-from photo_pipeline.domain.search import index_keys
-from photo_pipeline.domain.search.label_rules import withheld_labels
-from photo_pipeline.domain.search.plurals import other_numbers
-from photo_pipeline.domain.search.taken_order import parse_period
-from photo_pipeline.domain.search.terms import COLOUR_NAMES, Tag
-from photo_pipeline.domain.search.words import (
+from photo_pipeline.domain.rules import index_keys
+from photo_pipeline.domain.values.owners import OwnerId
+from photo_pipeline.domain.values.search.label_rules import withheld_labels
+from photo_pipeline.domain.values.search.plurals import other_numbers
+from photo_pipeline.domain.values.search.taken_order import parse_period
+from photo_pipeline.domain.values.search.terms import COLOUR_NAMES, Tag
+from photo_pipeline.domain.values.search.words import (
     count_words,
     find_ambiguous_words,
     split_exclusions,
     split_words,
 )
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.domain.uploads.batch import parse_batch
-from photo_pipeline.domain.uploads.file_names import plain_folder
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.values.uploads.batch import parse_batch
+from photo_pipeline.domain.values.uploads.file_names import plain_folder
 from photo_pipeline.errors import InvalidQueryError
-from photo_pipeline.http import validation
 from photo_pipeline.imaging.metadata.items import one_line
+from photo_pipeline.runtime.http import validation
+from photo_pipeline.runtime.text.user_input import (
+    clean,
+    find_word,
+    parse_times,
+    parse_word,
+    printable,
+)
 from photo_pipeline.storage.owner_views.photos import narrowed
 from photo_pipeline.storage.photos import Selection
-from photo_pipeline.text.user_input import clean, find_word, parse_times, parse_word, printable
 
 SOURCES: Final = ("ai",)
 ALT_TEXTS: Final = ("missing",)

@@ -9,8 +9,8 @@ import unicodedata
 from typing import Final
 
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
-from photo_pipeline.domain.search.words import DASHES, find_negated_word
-from photo_pipeline.http.validation import find_parameter
+from photo_pipeline.domain.values.search.words import DASHES, find_negated_word
+from photo_pipeline.runtime.http.validation import find_parameter
 
 _LENIENT_TERMS: Final = ("preset", "status", "stage", "color", "source", "alt_text", "match")
 """Their values are names in any spelling, and no name begins with a sign. Other terms refuse a

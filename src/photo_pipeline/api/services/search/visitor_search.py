@@ -8,11 +8,11 @@ from pydantic import BaseModel, Field
 from photo_pipeline.api.access.control import caller_of, sent_token
 from photo_pipeline.api.access.end_users.upload_tokens import TOKEN
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
-from photo_pipeline.domain.names import GUEST, VISITOR
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.values.names import GUEST, VISITOR
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import InvalidQueryError, UnknownPhotoError
-from photo_pipeline.http.validation import OneOf, parse_query
+from photo_pipeline.runtime.http.validation import OneOf, parse_query
 
 VISITOR_TERMS: Final = frozenset(
     {

@@ -17,7 +17,7 @@ from PIL.TiffImagePlugin import (
     TiffImageFile,
 )
 
-from photo_pipeline.domain.pictures.formats import RAW
+from photo_pipeline.domain.values.pictures.formats import RAW
 from photo_pipeline.errors import UnsupportedFormatError
 from photo_pipeline.imaging.containers.tiff import MAX_PREVIEWS, is_reduced
 

@@ -8,9 +8,9 @@ from typing import Annotated, Any, Final
 from pydantic import BaseModel, BeforeValidator, Field
 from pymongo import ASCENDING, IndexModel
 
-from photo_pipeline.domain.names import DEFAULT_PRESET
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.shares import Share
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.domain.values.names import DEFAULT_PRESET
 from photo_pipeline.storage.mongo import client
 
 SESSION_LIFETIME: Final = timedelta(hours=12)  # a working day

@@ -13,12 +13,17 @@ from typing import Any, Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
-from photo_pipeline.domain.dead_letters.attention import (
+from photo_pipeline.domain.messages.dead_letters.attention import (
     DAMAGED_UPLOAD_CODES,
     CaseKind,
     needing_operator,
 )
-from photo_pipeline.domain.dead_letters.case_file import ERASED, CaseEntry, CaseFile, CaseState
+from photo_pipeline.domain.messages.dead_letters.case_file import (
+    ERASED,
+    CaseEntry,
+    CaseFile,
+    CaseState,
+)
 from photo_pipeline.errors import UnknownDeadLetterError
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.estimates import Estimate

@@ -16,8 +16,8 @@ from typing import Final, NamedTuple
 
 from pymongo import ASCENDING, DESCENDING, IndexModel, UpdateOne
 
-from photo_pipeline.domain.changes import PurgeCause
-from photo_pipeline.domain.runs.job import StoredJob
+from photo_pipeline.domain.rules.changes import PurgeCause
+from photo_pipeline.domain.rules.runs.job import StoredJob
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.mongo import client
 

@@ -7,7 +7,7 @@ from typing import Final, Literal
 import pymongo
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.running.health.checks import FailedCheck
+from photo_pipeline.runtime.health.checks import FailedCheck
 from photo_pipeline.storage.mongo.client import READINESS_S, Database, mongo_errors, upsert
 
 LIFETIME: Final = timedelta(seconds=30)  # a killed process cannot remove its report

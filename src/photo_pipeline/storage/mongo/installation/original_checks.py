@@ -6,8 +6,8 @@ from typing import Final, NamedTuple
 from pydantic import BaseModel, ValidationError
 from pymongo import ASCENDING
 
-from photo_pipeline.domain.removal.trash import SAVED_FIELDS
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.queries.paging import read_pages

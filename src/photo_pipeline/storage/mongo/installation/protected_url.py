@@ -9,7 +9,7 @@ from contextlib import asynccontextmanager, suppress
 from typing import Final, Self
 
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.running.lifecycle import run_in_background
+from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.storage.mongo.client import Database, find_one, upsert
 
 RETRY_INTERVAL_S: Final = 1.0

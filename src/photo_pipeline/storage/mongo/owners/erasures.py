@@ -13,11 +13,11 @@ from typing import Final
 
 from pymongo import IndexModel
 
-from photo_pipeline.domain.changes import PurgeCause
-from photo_pipeline.domain.dead_letters.replay import deletion_message_ids
-from photo_pipeline.domain.owners import daily_counter, owner_hash
+from photo_pipeline.domain.messages.dead_letters.replay import deletion_message_ids
 from photo_pipeline.domain.photo import Erasure, Photo
-from photo_pipeline.domain.removal.erasure import ERASED, erased_photo, erased_terms, mentions
+from photo_pipeline.domain.rules.changes import PurgeCause
+from photo_pipeline.domain.rules.removal.erasure import ERASED, erased_photo, erased_terms, mentions
+from photo_pipeline.domain.values.owners import daily_counter, owner_hash
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.access.resumable_uploads import end_upload
 from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts

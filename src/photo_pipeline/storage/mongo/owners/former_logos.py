@@ -8,9 +8,9 @@ from typing import Final
 
 from bson import Regex
 
-from photo_pipeline.domain.owners import owner_hash
-from photo_pipeline.domain.pictures.personal_watermark import logo_digest
-from photo_pipeline.domain.status import TERMINAL
+from photo_pipeline.domain.values.owners import owner_hash
+from photo_pipeline.domain.values.pictures.personal_watermark import logo_digest
+from photo_pipeline.domain.values.status import TERMINAL
 from photo_pipeline.storage.mongo import client
 
 _DRAWN_LOGO: Final = "stages.watermark.facts.owner_logo"

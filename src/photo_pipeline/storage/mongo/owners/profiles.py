@@ -5,9 +5,9 @@ from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Final
 
-from photo_pipeline.domain.owners import StoredOwner, owner_hash, replacement_of, upload_of
-from photo_pipeline.domain.pictures.personal_watermark import logo_digest
-from photo_pipeline.domain.search.name_patterns import name_patterns
+from photo_pipeline.domain.values.owners import StoredOwner, owner_hash, replacement_of, upload_of
+from photo_pipeline.domain.values.pictures.personal_watermark import logo_digest
+from photo_pipeline.domain.values.search.name_patterns import name_patterns
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.owners.former_logos import FormerLogos

@@ -19,15 +19,15 @@ from typing import Final
 import pymongo
 from bson import ObjectId
 
-from photo_pipeline.domain.owners import (
+from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.values.owners import (
     QUOTAS_WITH_TRASH,
     StoredOwner,
     Usage,
     UsageChange,
     upload_of,
 )
-from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.errors import QuotaExceededError, StoreUnavailableError
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.mongo.access.resumable_uploads import (
@@ -46,7 +46,7 @@ do not subtract deleted photos. Above EXACT_UP_TO photos, the recount is too slo
 RECOUNT_TIMEOUT_S: Final = 60.0  # for an owner with millions of photos
 
 IN_OWNERS_TRASH: Final[Document] = {"trash.by_owner": True, "preservation": None}
-"""The photos that ``trash`` counts; see ``domain/removal/owners_trash.py``."""
+"""The photos that ``trash`` counts; see ``domain/rules/removal/owners_trash.py``."""
 
 _FORCE_RECOUNT: Final[Document] = {"$set": {"counted_at": None}, "$inc": {"version": 1}}
 

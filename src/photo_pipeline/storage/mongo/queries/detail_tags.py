@@ -10,8 +10,8 @@ from itertools import chain
 from typing import Any, Final
 
 from photo_pipeline.domain.photo import DETECT
-from photo_pipeline.domain.search.terms import detail_tags
-from photo_pipeline.domain.search.words import has_word, index_words
+from photo_pipeline.domain.values.search.terms import detail_tags
+from photo_pipeline.domain.values.search.words import has_word, index_words
 from photo_pipeline.storage.mongo.client import Document
 from photo_pipeline.storage.mongo.search_keys import TAG_FACTS
 from photo_pipeline.storage.photos import Selection

@@ -14,8 +14,8 @@ from typing import Final
 from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import OperationFailure
 
-from photo_pipeline.domain.search.taken_order import TakenKey
-from photo_pipeline.domain.texts.fields import TAKEN_AT
+from photo_pipeline.domain.values.search.taken_order import TakenKey
+from photo_pipeline.domain.values.texts.fields import TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
 from photo_pipeline.storage.mongo.queries.photo_indexes import BAD_HINT, KEYS, SHORT_SORT_KEY
 from photo_pipeline.storage.mongo.queries.photo_selection import TAGS

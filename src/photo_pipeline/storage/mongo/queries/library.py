@@ -5,7 +5,7 @@ from typing import Final
 
 from pymongo import DESCENDING
 
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors, one_or_any
 from photo_pipeline.storage.mongo.queries.photo_selection import owned_by

@@ -8,8 +8,8 @@ from typing import Final
 
 from pymongo import ASCENDING
 
-from photo_pipeline.domain.search.index_keys import HIDDEN_NAME
-from photo_pipeline.domain.search.name_order import NamePosition
+from photo_pipeline.domain.rules.index_keys import HIDDEN_NAME
+from photo_pipeline.domain.values.search.name_order import NamePosition
 from photo_pipeline.storage.mongo.client import Collection, Document, find_all
 from photo_pipeline.storage.mongo.queries.photo_indexes import KEYS, NAME_KEY
 from photo_pipeline.storage.mongo.queries.visitor_texts import SHOWS_FILENAME

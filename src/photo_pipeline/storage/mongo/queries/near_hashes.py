@@ -6,7 +6,7 @@ from typing import Final
 
 from pymongo import ASCENDING, DESCENDING
 
-from photo_pipeline.domain.search.terms import BANDS, MAX_DUPLICATE_DISTANCE, hamming
+from photo_pipeline.domain.values.search.terms import BANDS, MAX_DUPLICATE_DISTANCE, hamming
 from photo_pipeline.storage.estimates import Incomplete
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
 

@@ -10,11 +10,11 @@ import pymongo
 from pymongo import DESCENDING
 from pymongo.errors import OperationFailure, PyMongoError
 
-from photo_pipeline.domain.moderation import WAITING, Verdict
-from photo_pipeline.domain.reports import ReviewCause
-from photo_pipeline.domain.search.index_keys import preset_key
-from photo_pipeline.domain.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.domain.texts.fields import TAKEN_AT
+from photo_pipeline.domain.rules.index_keys import preset_key
+from photo_pipeline.domain.rules.reports import ReviewCause
+from photo_pipeline.domain.values.moderation import WAITING, Verdict
+from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.values.texts.fields import TAKEN_AT
 from photo_pipeline.domain.views.review_item import MAX_COUNTED
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage import estimates

@@ -10,7 +10,7 @@ from typing import Final
 
 from pymongo import DESCENDING, IndexModel
 
-from photo_pipeline.domain.search.index_keys import KEYS_VERSION
+from photo_pipeline.domain.rules.index_keys import KEYS_VERSION
 from photo_pipeline.storage.mongo.client import Document
 
 # A photo whose run has ended has no position, so these indexes stay small.

@@ -10,12 +10,12 @@ from typing import Final
 
 from bson import Regex
 
-from photo_pipeline.domain.search.index_keys import SOURCES, picture_key, preset_key, source_of
-from photo_pipeline.domain.search.plurals import other_numbers
-from photo_pipeline.domain.search.taken_order import AFTER_PERIOD
-from photo_pipeline.domain.search.words import split_words
-from photo_pipeline.domain.stage import ALT_TEXT
-from photo_pipeline.domain.texts.fields import TAKEN_AT
+from photo_pipeline.domain.rules.index_keys import SOURCES, picture_key, preset_key, source_of
+from photo_pipeline.domain.values.search.plurals import other_numbers
+from photo_pipeline.domain.values.search.taken_order import AFTER_PERIOD
+from photo_pipeline.domain.values.search.words import split_words
+from photo_pipeline.domain.values.stage import ALT_TEXT
+from photo_pipeline.domain.values.texts.fields import TAKEN_AT
 from photo_pipeline.domain.views.visitor import SEARCHED_TEXTS
 from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys

@@ -7,12 +7,12 @@ update it. No index serves the condition, so MongoDB checks each photo that the 
 
 from typing import Final
 
-from photo_pipeline.domain.moderation import RELEASED
 from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.presets.preset import Serve
 from photo_pipeline.domain.presets.stored import REDIRECTED
 from photo_pipeline.domain.presets.visibility import UNWATERMARKED, WATERMARKED_AND_BLURRED
-from photo_pipeline.domain.stage import DELIVERY, EDITED, WIDENED_PALETTE
+from photo_pipeline.domain.values.moderation import RELEASED
+from photo_pipeline.domain.values.stage import DELIVERY, EDITED, WIDENED_PALETTE
 from photo_pipeline.storage.mongo.client import Document
 
 

@@ -3,11 +3,11 @@
 from collections.abc import Sequence
 from typing import Final
 
-from photo_pipeline.domain.moderation import WAITING
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.removal.trash import SAVED_FIELDS
-from photo_pipeline.domain.reports import ReviewCause
-from photo_pipeline.domain.status import ReportKind
+from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
+from photo_pipeline.domain.rules.reports import ReviewCause
+from photo_pipeline.domain.values.moderation import WAITING
+from photo_pipeline.domain.values.status import ReportKind
 from photo_pipeline.storage.mongo.client import Document
 from photo_pipeline.storage.mongo.queries.photo_indexes import REPORTED
 from photo_pipeline.storage.mongo.retention import PRESERVED_UNTIL, REPORTED_IN_TRASH, UNTIL

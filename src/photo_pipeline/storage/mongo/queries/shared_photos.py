@@ -3,8 +3,8 @@
 This is ``Share.shows`` as a query; ``tests/integration/queries/test_public.py`` compares the two.
 """
 
-from photo_pipeline.domain.shares import Share
-from photo_pipeline.domain.status import PhotoStatus
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.storage.mongo.client import Document
 from photo_pipeline.storage.mongo.queries.photo_indexes import HIDING_JOBS
 from photo_pipeline.storage.mongo.queries.public_photos import (

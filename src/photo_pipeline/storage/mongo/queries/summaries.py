@@ -10,18 +10,18 @@ from bson.raw_bson import RawBSONDocument
 from cachetools import LRUCache
 
 from photo_pipeline.domain.photo import Photo, Removal
-from photo_pipeline.domain.pipeline import PIPELINE
 from photo_pipeline.domain.presets.preset import VERSION
-from photo_pipeline.domain.removal.trash import SAVED_FIELDS
-from photo_pipeline.domain.status import PhotoStatus
-from photo_pipeline.domain.texts.published import shows_filename
+from photo_pipeline.domain.rules.published_texts import shows_filename
+from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
+from photo_pipeline.domain.values.pipeline import PIPELINE
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.domain.views.summary import Listed, PhotoSummary, list_item
 from photo_pipeline.domain.views.visitor import VisitorPhoto
+from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.queries.photo_indexes import NAME_KEY
 from photo_pipeline.storage.photos import Selection
-from photo_pipeline.urls.public_url import PublicUrl
 
 MAX_KEPT: Final = 500  # summaries, of about 15 kB each
 

@@ -13,8 +13,13 @@ from typing import Final
 
 from pymongo import ASCENDING, DESCENDING
 
-from photo_pipeline.domain.search.taken_order import AFTER_PERIOD, FIRST_ID, LAST_ID, TakenKey
-from photo_pipeline.domain.texts.fields import EMBEDDED, SUBSECOND, TAKEN_AT
+from photo_pipeline.domain.values.search.taken_order import (
+    AFTER_PERIOD,
+    FIRST_ID,
+    LAST_ID,
+    TakenKey,
+)
+from photo_pipeline.domain.values.texts.fields import EMBEDDED, SUBSECOND, TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
 from photo_pipeline.storage.mongo.queries.changing_photos import find_photos, index_for_changes
 

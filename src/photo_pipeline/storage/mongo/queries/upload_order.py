@@ -14,8 +14,8 @@ from typing import Any, Final
 from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import OperationFailure
 
-from photo_pipeline.domain.search.taken_order import FIRST_ID
-from photo_pipeline.domain.status import NOT_DELETED
+from photo_pipeline.domain.values.search.taken_order import FIRST_ID
+from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.storage.mongo.client import Database, Document, find_all, find_one, mongo_errors
 from photo_pipeline.storage.mongo.photo_changes import short_sort_key
 from photo_pipeline.storage.mongo.queries.changing_photos import find_photos, index_for_changes

@@ -8,8 +8,8 @@ from typing import Final
 
 from photo_pipeline.domain.presets.metadata import FIELDS, Group, MetadataParameters
 from photo_pipeline.domain.presets.plate_guard import GUARDED_PLATES
-from photo_pipeline.domain.stage import ALT_TEXT
-from photo_pipeline.domain.texts.fields import DESCRIPTIONS
+from photo_pipeline.domain.values.stage import ALT_TEXT
+from photo_pipeline.domain.values.texts.fields import DESCRIPTIONS
 from photo_pipeline.storage.mongo.client import Document
 
 _EXISTS: Final[Document] = {"$exists": True}

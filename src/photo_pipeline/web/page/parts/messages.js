@@ -3,7 +3,7 @@
 import { t, textAt } from "./text.js";
 import { listed } from "./ui.js";
 
-/** Failures whose cause is the uploaded file, as in domain/dead_letters/attention.py. */
+/** Failures whose cause is the uploaded file, as in domain/messages/dead_letters/attention.py. */
 export const DAMAGED_UPLOAD_CODES = ["unreadable_image", "too_many_pixels"];
 
 /** The title and advice for a failure, and whether a retry can help. */

@@ -1,4 +1,4 @@
-// The words of a search. The service decides what they match: see `split_exclusions` in domain/search/words.py.
+// The words of a search. The service decides what they match: see `split_exclusions` in domain/values/search/words.py.
 
 const DASH = String.raw`[\-\u2010-\u2015\u2212\u30fc]`;
 const [DOUBLE, SINGLE] = ['"“-‟«»「-』', "'‘-‛"];

@@ -24,8 +24,8 @@ from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
 from photo_pipeline.api.endpoints.pictures.zipping.format import ZipWriter
 from photo_pipeline.api.endpoints.pictures.zipping.names import FileNames, file_name, file_time
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.running.backoff import backoff_s
-from photo_pipeline.running.lifecycle import cancel_all
+from photo_pipeline.runtime.backoff import backoff_s
+from photo_pipeline.runtime.lifecycle import cancel_all
 from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs
 from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.storage.photos import ScopedPhotos

@@ -14,7 +14,7 @@ from cachetools import LRUCache
 
 from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures.zipping.plan import Member, member_of
-from photo_pipeline.domain.shares import Share
+from photo_pipeline.domain.rules.shares import Share
 from photo_pipeline.storage.photos import Photos
 
 MAX_CACHED: Final = 20_000  # two links of the largest size; a member takes under a kilobyte

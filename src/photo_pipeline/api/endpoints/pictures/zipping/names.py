@@ -8,7 +8,7 @@ from typing import Final
 from unicodedata import normalize
 
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.uploads.file_names import without_extension
+from photo_pipeline.domain.values.uploads.file_names import without_extension
 
 _FORBIDDEN: Final = re.compile(r'[<>:"/\\|?*\x00-\x1f\x7f]')
 _DEVICE: Final = re.compile(

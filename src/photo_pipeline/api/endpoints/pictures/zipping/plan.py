@@ -15,9 +15,9 @@ from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures.zipping.format import ZipWriter
 from photo_pipeline.api.endpoints.pictures.zipping.names import FileNames, file_name, file_time
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.shares import Share
-from photo_pipeline.domain.stage import DELIVERY
-from photo_pipeline.domain.texts.published import shows_filename
+from photo_pipeline.domain.rules.published_texts import shows_filename
+from photo_pipeline.domain.rules.shares import Share
+from photo_pipeline.domain.values.stage import DELIVERY
 from photo_pipeline.storage.blobs import Blobs
 
 

@@ -8,7 +8,7 @@ import { fetchJson } from "../../service/api.js";
 import { alarmCount, counts, recount } from "../../service/counts.js";
 import { Cause } from "./cause.js";
 
-// As in domain/dead_letters/attention.py.
+// As in domain/messages/dead_letters/attention.py.
 const MAX_DAMAGED_PER_HOUR = 20;
 const MAX_DAMAGED_SHARE = 0.2;
 

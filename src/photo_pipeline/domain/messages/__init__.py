@@ -1,0 +1,1 @@
+"""What travels through RabbitMQ: bodies, headers and dead letters."""

@@ -1,0 +1,1 @@
+"""The rules that read a photo, and decide how it changes."""

@@ -1,0 +1,91 @@
+"""The texts of a photo that visitors may read, and the checks that these texts must pass.
+
+A gate checks them for ``review_text`` and ``review_words``, like the text in the picture. That
+needs no model, so the API can hold a photo in the update that changes a text.
+"""
+
+from collections.abc import Collection, Iterable
+from typing import Any, Final
+
+from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.presets.metadata import FIELDS
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.stored import (
+    StoredStages,
+    checks_text,
+    kept_groups,
+    renditions_to_blur,
+    review_text,
+    review_words,
+)
+from photo_pipeline.domain.values.moderation import Flag, Gate
+from photo_pipeline.domain.values.stage import KEYWORDS
+from photo_pipeline.domain.values.texts.fields import DESCRIPTIONS, TAKEN_AT
+from photo_pipeline.domain.values.texts.patterns import find_contacts, find_words, normalized
+
+PUBLISHED_TEXTS: Final = (
+    *("alt_text", "title", "headline", "caption"),
+    *("keywords", "creator", "copyright", "taken_at"),
+)
+_BETWEEN_TEXTS: Final = "\n" * 4  # no pattern skips more than three separators
+
+
+def visitor_texts(photo: Photo) -> dict[str, Any]:
+    """Return the texts that visitors may read. ``queries/visitor_texts.py`` does so in a search."""
+    stages = photo.preset.stages
+    texts = {name: text for name in PUBLISHED_TEXTS if (text := getattr(photo, name))}
+    hidden = {name for name in texts if not _shows_text_of_file(name, stages)}
+    if hidden:  # each use of `layers` builds them anew
+        hidden.difference_update(photo.layers.given)
+    return {name: text for name, text in texts.items() if name not in hidden}
+
+
+def shows_filename(photo: Photo) -> bool:
+    """Return whether guests may read the file name, which may name whom a cover or blur hides."""
+    is_covered = bool(photo.edit and photo.edit.cover)
+    return not is_covered and not renditions_to_blur(photo.preset.stages)
+
+
+def _shows_text_of_file(name: str, stages: StoredStages) -> bool:
+    if name in DESCRIPTIONS and renditions_to_blur(stages):
+        return False
+    group = FIELDS.get(name)  # None for the date taken
+    return group is None or group in kept_groups(stages)
+
+
+def text_flags(photo: Photo) -> list[Flag]:
+    """Return the flags for which the gate of *photo* holds it because of its texts."""
+    if not _holds_for_texts(photo.preset):
+        return []
+    return _flags([text for _, text in _checked_texts(photo)], [photo.preset])
+
+
+def new_text_flags(photo: Photo, edited: Photo, presets: Iterable[Preset]) -> list[Flag]:
+    """Return the flags that any of the *presets* raises for the texts that only *edited* has."""
+    checking_presets = [preset for preset in presets if _holds_for_texts(preset)]
+    if not checking_presets:
+        return []
+    new_texts = _checked_texts(edited) - _checked_texts(photo)
+    return _flags([text for _, text in new_texts], checking_presets)
+
+
+def _holds_for_texts(preset: Preset) -> bool:
+    return preset.gate is not Gate.OFF and checks_text(preset.stages)
+
+
+def _checked_texts(photo: Photo) -> set[tuple[str, str]]:
+    """Return each text to check with the name of its field. Each keyword is a text of its own."""
+    # A worker has read the file's texts before it has stored them in the photo's fields.
+    texts = visitor_texts(photo.model_copy(update=photo.layers.shown))
+    texts.pop(TAKEN_AT, None)
+    keywords = texts.pop(KEYWORDS, ())
+    return {*texts.items(), *((KEYWORDS, keyword) for keyword in keywords)}
+
+
+def _flags(texts: Iterable[str], presets: Collection[Preset]) -> list[Flag]:
+    kinds = {kind for preset in presets for kind in review_text(preset.stages)}
+    phrases = {phrase for preset in presets for phrase in review_words(preset.stages)}
+    page = _BETWEEN_TEXTS.join(map(normalized, texts))
+    names = {match.name for match in find_contacts(page)} & kinds
+    names |= {match.name for match in find_words(page, list(phrases))}
+    return [Flag(kind="text", name=name) for name in sorted(names)]

@@ -1,0 +1,85 @@
+"""Erasure: what remains of a photo, and of the search terms of jobs."""
+
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from photo_pipeline.domain.photo import Erasure, Photo, StageSlot, TimelineEntry
+from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.values.status import REVIEW_EVENTS, EventType
+from photo_pipeline.domain.values.trace_context import trace_of
+
+ERASED: Final = "erased"
+"""Replaces a text that must not be empty."""
+
+NO_FILE: Final[Mapping[str, Any]] = {
+    **dict.fromkeys(("filename", "original", "format", "content_type", "sha256"), ""),
+    **dict.fromkeys(("bytes", "width", "height"), 0),
+}
+"""The fields about the upload in the tombstone of an erased photo."""
+
+KEPT_FROM_OWNERS: Final = REVIEW_EVENTS | {EventType.PHOTO_DELETED, EventType.PHOTO_RESTORED}
+"""The timeline entries that an owner cannot erase. They have nothing that the owner supplied."""
+
+_TEXT_TERM: Final = re.compile(
+    r"(?P<first_word>owner|q|folder|file[\W_]*name|keyword|batch|creator|sha256|metadata)\b",
+    re.IGNORECASE,
+)
+"""The search terms whose values may be personal data of a photo or its owner."""
+
+
+def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
+    """Return *tombstone* without anything that was uploaded, detected or written about it.
+
+    The document itself stays, so that late workers see a deleted photo and remove what they have
+    written. It is built from scratch, so that future fields are erased too. A full erasure removes
+    ``owner`` later, in its last step. An erasure by the owner keeps reports and decisions, and
+    keeps ``owner`` so that a later full erasure can find the photo.
+    """
+    return Photo(
+        id=tombstone.id,
+        status=tombstone.status,
+        revision=tombstone.revision,
+        run=tombstone.run,
+        erasure=erasure,
+        recovered_at_revision=tombstone.recovered_at_revision,
+        owner=tombstone.owner,
+        was_rejected=tombstone.was_rejected and erasure.by_owner,
+        **NO_FILE,
+        preset=Preset(name=ERASED, stages={}),
+        pipeline=tombstone.pipeline,
+        stages={name: StageSlot(status=slot.status) for name, slot in tombstone.stages.items()},
+        timeline=tuple(_erased_entry(entry, erasure) for entry in tombstone.timeline),
+        traceparent=trace_of({}).traceparent,  # a new, unrelated trace
+        created_at=tombstone.created_at,
+        updated_at=tombstone.updated_at,
+        finished_at=tombstone.finished_at,
+    )
+
+
+def _erased_entry(entry: TimelineEntry, erasure: Erasure) -> TimelineEntry:
+    if erasure.by_owner and entry.type in KEPT_FROM_OWNERS:
+        # The replaced verdict has findings of detection, and a hash of the picture.
+        return entry.model_copy(update={"replaced": None})
+    return TimelineEntry(at=entry.at, type=entry.type, stage=entry.stage)
+
+
+def erased_terms(terms: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the search terms of a job without the values that may be personal data."""
+    kept = {}
+    erased = {}
+    for name, value in terms.items():
+        if found := _TEXT_TERM.match(name):
+            # The name of a term may be personal too, so "metadata.email" becomes just "metadata".
+            erased[found["first_word"]] = ERASED
+        else:
+            kept[name] = value
+    return kept | erased
+
+
+def mentions(terms: object, text: str) -> bool:
+    if isinstance(terms, Mapping):
+        terms = list(terms.values())
+    if isinstance(terms, list):
+        return any(mentions(each, text) for each in terms)
+    return str(terms) == text

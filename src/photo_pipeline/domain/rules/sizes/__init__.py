@@ -1,0 +1,1 @@
+"""On-demand sizes, and the renditions from which a browser can choose."""

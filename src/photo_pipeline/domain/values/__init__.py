@@ -1,0 +1,1 @@
+"""The values that presets and photos consist of."""

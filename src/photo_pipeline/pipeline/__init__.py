@@ -1,0 +1,1 @@
+"""The way of a photo from its first message to ``processed_images``, and to the subscribers."""

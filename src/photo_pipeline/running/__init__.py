@@ -1,1 +1,0 @@
-"""What every process needs while it runs."""

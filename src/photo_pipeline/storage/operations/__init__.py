@@ -1,0 +1,1 @@
+"""Operations across several stores, which requests, jobs and workers share."""

@@ -1,0 +1,95 @@
+"""Write recovery records, so that an older backup of the database cannot undo a takedown."""
+
+import asyncio
+from collections.abc import AsyncIterator, Iterable
+from contextlib import asynccontextmanager
+from typing import Final
+
+import structlog
+
+from photo_pipeline.domain.photo import Photo, utc_now
+from photo_pipeline.domain.rules.removal.takedowns import (
+    Takedown,
+    TakedownDetails,
+    TakedownKind,
+    takedowns_of,
+)
+from photo_pipeline.domain.rules.runs.job import StoredJob
+from photo_pipeline.domain.values.owners import owner_hash
+from photo_pipeline.errors import RetryableError
+from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.stores import Stores
+from photo_pipeline.storage.takedown_files import write_takedown
+from photo_pipeline.storage.upload_records import update_upload_record
+
+log = structlog.get_logger()
+
+MAX_WAIT_S: Final = 5.0  # how long a request waits for the storage to write its record
+CONCURRENT_WRITES: Final = 16
+
+
+@asynccontextmanager
+async def unless_unavailable(event: str = "takedown.not_recorded") -> AsyncIterator[None]:
+    """Abandon the block, with a warning, if the storage is down or full.
+
+    The change itself must still succeed. ``reconcile`` writes a takedown's record later.
+    """
+    try:
+        async with asyncio.timeout(MAX_WAIT_S):
+            yield
+    except (RetryableError, TimeoutError) as error:
+        log.warning(event, error=str(error) or "no response from the storage")
+
+
+async def record_takedowns(records: Iterable[Takedown], blobs: Blobs) -> int:
+    """Store the *records* that the storage lacks; return how many. May raise a RetryableError."""
+    pending = list(records)
+    written = 0
+    for start in range(0, len(pending), CONCURRENT_WRITES):
+        batch = pending[start : start + CONCURRENT_WRITES]
+        were_missing = await asyncio.gather(*(write_takedown(each, blobs) for each in batch))
+        written += sum(were_missing)
+    return written
+
+
+async def try_to_record(records: Iterable[Takedown], blobs: Blobs) -> None:
+    async with unless_unavailable():
+        await record_takedowns(records, blobs)
+
+
+async def record_takedowns_of(photo: Photo, blobs: Blobs) -> None:
+    """Write the recovery records of *photo*, as the callback of ``Photos.on_takedown``."""
+    await try_to_record(takedowns_of(photo), blobs)
+
+
+async def record_text_names(photo_id: str, stores: Stores, blobs: Blobs) -> None:
+    """Try to record which texts of its file a photo overrides. ``reconcile`` never does this."""
+    async with unless_unavailable("texts.not_recorded"):
+        await update_upload_record(photo_id, stores.photos, blobs)
+
+
+async def record_ban(owner: str, stores: Stores, blobs: Blobs, *, lifted: bool) -> None:
+    """Try to record a ban of *owner*, or its end. ``reconcile`` never writes this record."""
+    kind = TakedownKind.UNBANNED if lifted else TakedownKind.BANNED
+    at = utc_now()
+    async with unless_unavailable("ban.not_recorded"):
+        details = TakedownDetails(storage_id=await stores.erasures.storage_id())
+        record = Takedown(subject=owner_hash(owner), kind=kind, at=at, details=details)
+        await write_takedown(record, blobs)
+
+
+async def record_owner_erasure(job: StoredJob, stores: Stores, blobs: Blobs) -> int:
+    """Record the erasure of an owner, with the photos that *job* erases.
+
+    Return how many records were missing. May raise a RetryableError.
+    """
+    subject = job.owner_hash or ""
+    at = job.created_at
+    # Update the database first: ``recover`` repeats any recorded erasure that the database lacks.
+    await stores.erasures.remember_owner(subject, at)
+    details = TakedownDetails(
+        photo_ids=tuple(await stores.jobs.photo_ids(job)),
+        storage_id=await stores.erasures.storage_id(),
+    )
+    record = Takedown(subject=subject, kind=TakedownKind.OWNER_ERASED, at=at, details=details)
+    return await record_takedowns([record], blobs)

@@ -1,1 +1,0 @@
-"""Steps across several stores that requests, jobs and workers share."""

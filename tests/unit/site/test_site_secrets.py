@@ -1,0 +1,133 @@
+"""deploy/site-secrets turns the folder of `init` into Secrets."""
+
+import base64
+import subprocess
+from pathlib import Path
+
+import pytest
+import yaml
+
+from photo_pipeline.api.access.api_keys.key_file import read_keys
+from photo_pipeline.api.access.api_keys.keys import digest_of, key_line
+from photo_pipeline.api.access.caller import Scope
+from photo_pipeline.site.init import write_site
+from support.paths import ROOT
+
+
+@pytest.fixture
+def site(tmp_path: Path) -> Path:
+    folder = tmp_path / "my site"
+    write_site(folder, url="https://example.org", origins=(), repository=None)
+    return folder
+
+
+def run(site: Path) -> subprocess.CompletedProcess:
+    command = [ROOT / "deploy/site-secrets", site]
+    return subprocess.run(command, capture_output=True, text=True, check=False)
+
+
+def secrets_of(site: Path) -> dict[str, dict[str, bytes]]:
+    result = run(site)
+    assert (result.returncode, result.stderr) == (0, "")
+    return {
+        secret["metadata"]["name"]: {k: base64.b64decode(v) for k, v in secret["data"].items()}
+        for secret in yaml.safe_load_all(result.stdout)
+    }
+
+
+def console_key(site: Path) -> str:
+    return secrets_of(site)["photo-api-keys"]["admin"].decode()
+
+
+def names_by_digest(site: Path) -> dict[bytes, str]:
+    return {key.digest: key.name for key in read_keys(site / "keys")}
+
+
+def test_each_file_goes_into_its_secret(site: Path) -> None:
+    (site / "1.png").write_bytes(bytes(range(256)))
+    for copy in ("backup.env.bak", "backup.env~", "console.key.old"):
+        (site / copy).write_text("a secret")
+
+    secrets = secrets_of(site)
+
+    def content(*names: str) -> dict[str, bytes]:
+        return {name: (site / name).read_bytes() for name in names}
+
+    assert secrets["photo-site"] == content("1.png", "presets.toml", "settings.env")
+    assert secrets["photo-backup"] == content("backup.env")
+    assert secrets["photo-api-keys"]["keys"] == (site / "keys").read_bytes()
+    assert secrets_of(site) == secrets
+
+
+def test_console_key_is_private_and_may_operate(site: Path) -> None:
+    digest = digest_of(console_key(site))
+    (key,) = (each for each in read_keys(site / "keys") if each.digest == digest)
+    assert key.scopes == set(Scope) - {Scope.EDIT}
+    assert (site / "console.key").stat().st_mode & 0o077 == 0
+
+
+@pytest.mark.parametrize("loss", ["the file", "its line", "a comment"])
+def test_lost_or_revoked_console_key_stays_invalid(site: Path, loss: str) -> None:
+    others = names_by_digest(site)
+    old = console_key(site)
+    keys = site / "keys"
+    if loss == "the file":
+        (site / "console.key").unlink()
+    else:
+        *lines, own = keys.read_text().splitlines()
+        keys.write_text("\n".join(lines if loss == "its line" else [*lines, f"# {own}"]))
+
+    new = console_key(site)
+
+    assert new != old
+    assert set(names_by_digest(site)) == {*others, digest_of(new)}
+
+
+def test_key_of_an_adopted_cluster_stays(site: Path) -> None:
+    with (site / "keys").open("a") as keys:
+        keys.write(key_line("admin", [Scope.OPERATE], "photo_old"))
+    (site / "console.key").write_bytes(b"photo_old\r\n")
+    assert console_key(site) == "photo_old"
+
+
+@pytest.mark.parametrize(("encoding", "newline"), [("utf-8-sig", "\r\n"), ("utf-8", "\n")])
+def test_keys_from_an_editor_stay_valid(site: Path, encoding: str, newline: str) -> None:
+    before = names_by_digest(site)
+    keys = site / "keys"
+    keys.write_text(f"# Zoë\n{keys.read_text().strip()}", encoding=encoding, newline=newline)
+    key = console_key(site)
+    assert set(names_by_digest(site)) == {*before, digest_of(key)}
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "cause"),
+    [
+        ("Inter[wght].ttf", b"", "rename"),
+        ("my logo.png", b"", "rename"),
+        ("logos/logo.png", b"", "cannot have a folder"),
+        ("font.ttf", bytes(1 << 20), "1 MiB"),
+        ("keys", "# none\n".encode("utf-16"), "UTF-8"),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_refusal_names_the_cause_and_changes_nothing(site, name, content, cause) -> None:
+    (site / name).parent.mkdir(exist_ok=True)
+    (site / name).write_bytes(content)
+    keys = (site / "keys").read_bytes()
+    result = run(site)
+    assert (result.returncode, result.stdout) == (2, "")
+    assert cause in result.stderr
+    assert (site / "keys").read_bytes() == keys
+
+
+def test_folder_without_keys_is_refused(site: Path) -> None:
+    (site / "keys").unlink()
+    assert "lacks the file keys" in run(site).stderr
+
+
+def test_setting_that_the_manifests_override_gets_a_warning(site: Path) -> None:
+    with (site / "settings.env").open("a") as settings:
+        settings.write("PHOTO_STORAGE_URL=s3://photos\n")
+    result = run(site)
+    assert result.returncode == 0
+    assert "the manifests override PHOTO_STORAGE_URL" in result.stderr
