@@ -84,7 +84,8 @@ CONSTANTS = {
     "storage.identity.comparison:CHECK_INTERVAL_S": 86_400.0,  # the workers outlast a restore
     "storage.inventory:MIN_AGE": timedelta(0),  # of the files that ``recover`` looks at
     "storage.mongo.access.resumable_uploads:IDLE_AFTER_S": 86_400.0,  # the model has no clock
-    "pipeline.webhooks.purge:REPEAT_AFTER_S": 0.0,  # a repeated purge could hide that a later one is missing
+    # A repeated purge could hide that a later one is missing.
+    "pipeline.webhooks.purge:REPEAT_AFTER_S": 0.0,
     "pipeline.webhooks.receiver:MAX_TIMEOUTS": 10**6,  # so that every attempt reaches the receiver
 }
 """Delays and limits that no setting changes. A name that the source lacks is ignored."""

@@ -164,7 +164,8 @@ def _qualities() -> Mapping[tuple[int, ...], int]:
     return qualities
 
 
-Fields = Mapping[str, str]  # Metadata to write, by the names in ``domain.presets.metadata.FIELDS``.
+Fields = Mapping[str, str]
+"""Metadata to write, by the names in ``FIELDS`` of ``domain/values/texts/groups.py``."""
 NO_FIELDS: Final[Fields] = MappingProxyType({})
 
 

@@ -6,7 +6,7 @@ import pytest
 from PIL import ExifTags, Image
 
 from photo_pipeline.client import Client
-from photo_pipeline.domain.presets.metadata import Group
+from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
 from photo_pipeline.imaging.metadata.xmp_packet import make_xmp

@@ -372,8 +372,8 @@ def main() -> int:
     for name in MODULES:
         import_module(name)
     for folder in ("stages", "subscribers", "transforms"):
-        for module in (ROOT / "src/photo_pipeline" / folder).glob("[a-z]*.py"):
-            import_module(f"photo_pipeline.{folder}.{module.stem}")
+        for module in (ROOT / "src/photo_pipeline/pipeline" / folder).glob("[a-z]*.py"):
+            import_module(f"photo_pipeline.pipeline.{folder}.{module.stem}")
     _models = warming.warm_up()
     if (module := serve_forks()) == SIGLIP_TEMPLATE:
         _models += warming.load_siglip()

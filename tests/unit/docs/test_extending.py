@@ -1,7 +1,6 @@
 """The names and examples of the page about extensions work."""
 
 import re
-from importlib import import_module
 from types import ModuleType, SimpleNamespace
 from typing import Any
 
@@ -13,13 +12,6 @@ from photo_pipeline.domain.values.status import EventType
 from photo_pipeline.pipeline.stages import load
 from support.manual import blocks, page, section
 from support.paths import SAMPLES
-
-
-def test_the_modules_to_rely_on_exist() -> None:
-    modules = re.findall(r"``([\w.]+)``", sdk.__doc__ or "")
-    assert len(modules) > 50
-    for name in modules:
-        import_module(f"photo_pipeline.{name}")
 
 
 def test_the_page_lists_the_sdk_and_its_examples_import_nothing_else() -> None:

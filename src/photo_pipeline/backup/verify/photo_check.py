@@ -8,11 +8,11 @@ from typing import Any, NamedTuple
 
 from photo_pipeline.backup.verify.report import PhotoFindings, Violation
 from photo_pipeline.domain.photo import Photo, Rendition
-from photo_pipeline.domain.presets.metadata import FIELDS, with_implied
 from photo_pipeline.domain.presets.stored import listed_groups
 from photo_pipeline.domain.values.pictures.content_credentials import EXTENSION, Credentials
 from photo_pipeline.domain.values.receipt import Receipt
 from photo_pipeline.domain.values.stage import ORIGINAL, Stage
+from photo_pipeline.domain.values.texts.groups import FIELDS, with_implied
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, PhotoPipelineError
 from photo_pipeline.imaging.content_credentials.manifest import is_unchanged
 from photo_pipeline.imaging.metadata.manifests import find_manifests

@@ -1,48 +1,15 @@
-"""Groups of metadata, and the parameters that say which groups renditions keep."""
+"""The parameters that say which groups of metadata renditions keep."""
 
-from collections.abc import Iterable, Mapping
-from enum import StrEnum
+from collections.abc import Mapping
 from typing import Annotated, Final, Literal
 
 from pydantic import Field, field_validator
 
 from photo_pipeline.domain.presets.keys import Internal
 from photo_pipeline.domain.values.provenance import ReservedRight
-from photo_pipeline.domain.values.stage import Parameters
-
-
-class Group(StrEnum):
-    """Groups of metadata, as named in privacy receipts."""
-
-    COPYRIGHT = "copyright"
-    CREATOR = "creator"
-    LICENCE = "licence"
-    ORIGIN = "origin"
-    ALT_TEXT = "alt_text"
-    TITLE = "title"
-    CAPTION = "caption"
-    KEYWORDS = "keywords"
-    CAMERA = "camera"
-    CAPTURE_TIME = "capture_time"
-    PANORAMA = "panorama"
-    GPS = "gps"
-    LOCATION = "location"
-    SERIAL_NUMBERS = "serial_numbers"
-    PERSON = "person"
-    MAKER_NOTE = "maker_note"
-    THUMBNAIL = "thumbnail"
-    CREDENTIALS = "credentials"
-    COMMENT = "comment"
-    TEXT = "text"
-    XMP = "xmp"
-    IPTC = "iptc"
-    PHOTOSHOP = "photoshop"
-    ICC_PROFILE = "icc_profile"
-    TECHNICAL = "technical"
-    FURTHER_PICTURES = "further_pictures"
-    TRAILING_DATA = "trailing_data"
-    UNKNOWN = "unknown"
-
+from photo_pipeline.domain.values.stage import DATA_MINING, Parameters, Subject
+from photo_pipeline.domain.values.texts.fields import GROUPS, TAKEN_AT
+from photo_pipeline.domain.values.texts.groups import Group, with_implied
 
 SENT: Final = (
     *("title", "headline", "caption", "keywords", "creator", "credit", "copyright", "usage_terms"),
@@ -72,49 +39,6 @@ MAX_FIELD: Final = 1000
 MAX_KEYWORDS: Final = 500
 MAX_KEYWORDS_LENGTH: Final = 5000
 """Stock photos have up to 100 keywords. All must fit into the 64 KB of XMP that a JPEG has."""
-
-FIELDS: Final[dict[str, Group]] = {
-    "creator": Group.CREATOR,
-    "credit": Group.CREATOR,
-    "copyright": Group.COPYRIGHT,
-    "usage_terms": Group.LICENCE,
-    "web_statement": Group.LICENCE,
-    "licence": Group.LICENCE,
-    "licensor_url": Group.LICENCE,
-    "data_mining": Group.LICENCE,
-    "constraints": Group.LICENCE,
-    "digital_source_type": Group.ORIGIN,
-    "ai_system": Group.ORIGIN,
-    "ai_system_version": Group.ORIGIN,
-    "alt_text": Group.ALT_TEXT,
-    "title": Group.TITLE,
-    "headline": Group.CAPTION,
-    "caption": Group.CAPTION,
-    "keywords": Group.KEYWORDS,
-    "make": Group.CAMERA,
-    "model": Group.CAMERA,
-    "lens_model": Group.CAMERA,
-    "exposure_time": Group.CAMERA,
-    "f_number": Group.CAMERA,
-    "iso": Group.CAMERA,
-    "focal_length": Group.CAMERA,
-    "captured_at": Group.CAPTURE_TIME,
-    "captured_offset": Group.CAPTURE_TIME,
-    **dict.fromkeys(("projection", "heading", "pitch", "roll"), Group.PANORAMA),
-    **dict.fromkeys(("sphere_width", "sphere_height", "area_width", "area_height"), Group.PANORAMA),
-    **dict.fromkeys(("area_left", "area_top"), Group.PANORAMA),
-}
-"""Fields that can be kept, by their names in receipts."""
-
-
-def with_implied(keep: Iterable[str]) -> frozenset[str]:
-    """Return the groups to keep. ``creator`` implies ``origin``, the label of AI pictures.
-
-    Renditions thus keep that label by default. Adding ``origin`` to the default groups instead
-    would change the version hash of existing presets.
-    """
-    groups = frozenset(keep)
-    return groups | {Group.ORIGIN} if Group.CREATOR in groups else groups
 
 
 class MetadataParameters(Parameters):
@@ -162,3 +86,21 @@ class MetadataParameters(Parameters):
         if len(set(keep)) < len(keep):
             raise ValueError("must not contain a group twice")
         return tuple(sorted(keep))
+
+
+def with_texts(metadata: MetadataParameters, subject: Subject) -> MetadataParameters:
+    """Return *metadata* with the texts of *subject* that renditions keep."""
+    groups = with_implied(metadata.keep)
+    kept_names = {name for name, group in GROUPS.items() if group in groups}
+    client_texts = dict(subject.texts)
+    if subject.taken_at is not None:
+        client_texts[TAKEN_AT] = subject.taken_at
+    if metadata.data_mining:
+        kept_names.add(DATA_MINING)
+    overrides = {
+        "alt_text": subject.alt_text if Group.ALT_TEXT in groups else None,
+        "texts": {name: text for name, text in client_texts.items() if name in kept_names},
+        "sidecar": {name: text for name, text in subject.sidecar.items() if name in kept_names},
+        "inherited": {name: text for name, text in subject.inherited.items() if name in kept_names},
+    }
+    return metadata.model_copy(update={name: value for name, value in overrides.items() if value})

@@ -4,7 +4,6 @@ from collections.abc import Collection
 from typing import Any
 
 from photo_pipeline.domain.presets.detect import blurred_name
-from photo_pipeline.domain.presets.metadata import Group, with_implied
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.presets.restrictions import blurs_more, surplus_pictures
 from photo_pipeline.domain.presets.stored import (
@@ -17,6 +16,7 @@ from photo_pipeline.domain.presets.stored import (
     watermarked_source,
 )
 from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.domain.values.texts.groups import Group, with_implied
 
 
 def narrowed(preset: Preset, limit: Preset) -> Preset:

@@ -11,7 +11,6 @@ from typing import Final
 
 from photo_pipeline.domain.presets.clean_renditions import longest_sides
 from photo_pipeline.domain.presets.detect import blurred_name
-from photo_pipeline.domain.presets.metadata import with_implied
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.presets.stored import (
     BLUR_FACES,
@@ -32,6 +31,7 @@ from photo_pipeline.domain.presets.visibility import (
     unmarked_level,
 )
 from photo_pipeline.domain.values.moderation import Gate
+from photo_pipeline.domain.values.texts.groups import with_implied
 
 _GATES: Final = (Gate.OFF, Gate.HOLD, Gate.BLOCK)  # weakest first
 

@@ -8,7 +8,6 @@ from collections.abc import Collection, Iterable
 from typing import Any, Final
 
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.presets.metadata import FIELDS
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import (
     StoredStages,
@@ -21,6 +20,7 @@ from photo_pipeline.domain.presets.stored import (
 from photo_pipeline.domain.values.moderation import Flag, Gate
 from photo_pipeline.domain.values.stage import KEYWORDS
 from photo_pipeline.domain.values.texts.fields import DESCRIPTIONS, TAKEN_AT
+from photo_pipeline.domain.values.texts.groups import FIELDS
 from photo_pipeline.domain.values.texts.patterns import find_contacts, find_words, normalized
 
 PUBLISHED_TEXTS: Final = (

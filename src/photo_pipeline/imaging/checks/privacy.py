@@ -10,8 +10,8 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import Final
 
-from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.domain.values.receipt import PrivacyReceipt
+from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.imaging.checks.colour_profile import is_our_profile
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind
 from photo_pipeline.imaging.decode.colour import Gamut

@@ -9,7 +9,7 @@ from typing import IO, Any, BinaryIO, Final, Literal
 from PIL.ExifTags import IFD, Base
 from PIL.TiffImagePlugin import SUBIFD, IFDRational, ImageFileDirectory_v2
 
-from photo_pipeline.domain.presets.metadata import Group
+from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, BrokenContainerError
 from photo_pipeline.imaging.containers.tiff import (
     BIG_TIFF,

@@ -11,7 +11,6 @@ from typing import Any, Final, NamedTuple
 
 from PIL.PngImagePlugin import PngInfo
 
-from photo_pipeline.domain.presets.metadata import FIELDS, Group, with_implied
 from photo_pipeline.domain.values.texts import capture_time
 from photo_pipeline.domain.values.texts.fields import (
     DETAILS,
@@ -20,6 +19,7 @@ from photo_pipeline.domain.values.texts.fields import (
     SUBSECOND,
     TAKEN_AT,
 )
+from photo_pipeline.domain.values.texts.groups import FIELDS, Group, with_implied
 from photo_pipeline.imaging.containers import chunks
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, tolerant
 from photo_pipeline.imaging.containers.isobmff import heif_blocks, jp2_blocks

@@ -10,7 +10,7 @@ from contextlib import suppress
 from hashlib import md5
 from typing import Final
 
-from photo_pipeline.domain.presets.metadata import Group
+from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.imaging.containers.blocks import DAMAGE, Block, BlockKind
 from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
 from photo_pipeline.runtime.text.legacy_encodings import guess_text

@@ -7,6 +7,7 @@ from typing import Final
 
 from photo_pipeline.domain.presets import metadata
 from photo_pipeline.domain.values.texts.fields import SEPARATOR
+from photo_pipeline.domain.values.texts.groups import Group
 
 BIDI_CONTROLS: Final = frozenset("\u202a\u202b\u202c\u202d\u202e\u2066\u2067\u2068\u2069")
 """Characters that make a text display in another order than it is stored in."""
@@ -20,7 +21,7 @@ class Item:
     Some tags are read, but never written to renditions. They set ``read_as`` instead of ``field``.
     """
 
-    group: metadata.Group
+    group: Group
     field: str = ""
     value: str = ""
     read_as: str = ""

@@ -6,7 +6,7 @@ from functools import lru_cache
 from itertools import chain, islice
 from typing import Any, Final
 
-from photo_pipeline.domain.presets.metadata import Group
+from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.imaging.content_credentials.jumbf import VALUES, Content, read_contents
 from photo_pipeline.imaging.metadata.items import Item
 from photo_pipeline.imaging.metadata.xmp import PATTERNS

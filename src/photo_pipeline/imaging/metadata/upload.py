@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 
-from photo_pipeline.domain.presets.metadata import FIELDS, Group, MetadataParameters, with_implied
+from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.values.provenance import AI_SOURCE_TYPES, Origin, ToldBy, make_origin
 from photo_pipeline.domain.values.texts.capture_time import as_exif
 from photo_pipeline.domain.values.texts.fields import (
@@ -13,6 +13,7 @@ from photo_pipeline.domain.values.texts.fields import (
     TOLD_BY,
     TextLayers,
 )
+from photo_pipeline.domain.values.texts.groups import FIELDS, Group, with_implied
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, file_blocks, read_blocks
 from photo_pipeline.imaging.metadata.items import as_field
 from photo_pipeline.imaging.metadata.manifests import Manifests, find_manifests

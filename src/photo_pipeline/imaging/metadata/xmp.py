@@ -11,10 +11,10 @@ from itertools import chain
 from typing import Any, Final, NamedTuple
 from xml.parsers import expat
 
-from photo_pipeline.domain.presets.metadata import FIELDS as FIELD_GROUPS
-from photo_pipeline.domain.presets.metadata import Group
 from photo_pipeline.domain.values.provenance import read_data_mining, read_source_type
 from photo_pipeline.domain.values.texts.fields import KEYWORD_PATHS, RATING
+from photo_pipeline.domain.values.texts.groups import FIELDS as FIELD_GROUPS
+from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.imaging.metadata.items import Item, as_field, join_keywords, one_line
 from photo_pipeline.imaging.metadata.panorama import GPANO, PROPERTIES, read_number, read_projection
 from photo_pipeline.runtime.text.legacy_encodings import guess_text

@@ -6,11 +6,11 @@ from typing import Any, Final
 
 from photo_pipeline.detectors import models
 from photo_pipeline.detectors.inference.problems import ModelProblem
+from photo_pipeline.domain.presets.metadata import with_texts
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.values.facts.resize import ResizeFacts
 from photo_pipeline.domain.values.receipt import Receipt
 from photo_pipeline.domain.values.stage import DELIVERY, ORIGINAL, Output, Stage, Subject
-from photo_pipeline.domain.values.texts.fields import with_texts
 
 CROP_VERSION: Final = "6"
 """The version of the cropping. Bump it instead of the stage's if only crops change."""

@@ -18,7 +18,7 @@ from pydantic_core import InitErrorDetails
 from photo_pipeline.domain.presets.clean_renditions import USUAL_RENDITIONS, default_to_watermark
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.presets.keys import Internal
-from photo_pipeline.domain.presets.metadata import Group, MetadataParameters
+from photo_pipeline.domain.presets.metadata import MetadataParameters, with_texts
 from photo_pipeline.domain.presets.placeholders import placeholder_values, placeholders
 from photo_pipeline.domain.presets.quality import SourceQuality, source_qualities
 from photo_pipeline.domain.presets.rendition import MAX_RENDITIONS, PictureName
@@ -33,7 +33,7 @@ from photo_pipeline.domain.presets.stored import (
 from photo_pipeline.domain.presets.warnings import PresetWarning
 from photo_pipeline.domain.values.receipt import Receipt
 from photo_pipeline.domain.values.stage import ORIGINAL, Output, Parameters, Stage, Subject
-from photo_pipeline.domain.values.texts.fields import with_texts
+from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.imaging.watermark.font_files import font_stack, read_font
 from photo_pipeline.imaging.watermark.lettering import is_long, missing_glyphs, system_dependencies
 from photo_pipeline.imaging.watermark.placement import Position

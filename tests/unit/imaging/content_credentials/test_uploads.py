@@ -14,7 +14,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, load_pem_private_key
 from PIL import Image
 
-from photo_pipeline.domain.presets.metadata import Group
+from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.imaging.content_credentials import cbor, reading
 from photo_pipeline.imaging.content_credentials.certificate import sign_with

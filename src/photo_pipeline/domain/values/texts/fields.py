@@ -8,7 +8,6 @@ from typing import Any, Final
 
 from pydantic import BaseModel, Field
 
-from photo_pipeline.domain.presets.metadata import FIELDS, Group, MetadataParameters, with_implied
 from photo_pipeline.domain.values.provenance import AI_SOURCE_TYPES, make_origin
 from photo_pipeline.domain.values.stage import (
     ALT_TEXT,
@@ -18,10 +17,10 @@ from photo_pipeline.domain.values.stage import (
     KEYWORDS,
     OF_FILE,
     ORIGIN,
-    Subject,
 )
 from photo_pipeline.domain.values.texts.camera import EQUIPMENT, EXPOSURE, describe_camera
 from photo_pipeline.domain.values.texts.capture_time import refine, time_in_file_name
+from photo_pipeline.domain.values.texts.groups import FIELDS, Group
 
 Texts = Mapping[str, str]
 
@@ -266,24 +265,6 @@ def _completed(texts: Texts, former: Texts) -> dict[str, str]:
         outdated.update((AI_SYSTEM, AI_SYSTEM_VERSION))
     kept = {name: text for name, text in former.items() if name not in outdated}
     return {**kept, **texts}
-
-
-def with_texts(metadata: MetadataParameters, subject: Subject) -> MetadataParameters:
-    """Return *metadata* with the texts of *subject* that renditions keep."""
-    groups = with_implied(metadata.keep)
-    kept_names = {name for name, group in GROUPS.items() if group in groups}
-    client_texts = dict(subject.texts)
-    if subject.taken_at is not None:
-        client_texts[TAKEN_AT] = subject.taken_at
-    if metadata.data_mining:
-        kept_names.add(DATA_MINING)
-    overrides = {
-        "alt_text": subject.alt_text if Group.ALT_TEXT in groups else None,
-        "texts": {name: text for name, text in client_texts.items() if name in kept_names},
-        "sidecar": {name: text for name, text in subject.sidecar.items() if name in kept_names},
-        "inherited": {name: text for name, text in subject.inherited.items() if name in kept_names},
-    }
-    return metadata.model_copy(update={name: value for name, value in overrides.items() if value})
 
 
 def embedded_layer(facts: Mapping[str, Any], stored: Texts | None) -> dict[str, str]:

@@ -6,10 +6,11 @@ with the same photos.
 
 from typing import Final
 
-from photo_pipeline.domain.presets.metadata import FIELDS, Group, MetadataParameters
+from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.plate_guard import GUARDED_PLATES
 from photo_pipeline.domain.values.stage import ALT_TEXT
 from photo_pipeline.domain.values.texts.fields import DESCRIPTIONS
+from photo_pipeline.domain.values.texts.groups import FIELDS, Group
 from photo_pipeline.storage.mongo.client import Document
 
 _EXISTS: Final[Document] = {"$exists": True}
