@@ -14,7 +14,7 @@ WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 
 .DEFAULT_GOAL := help
 .PHONY: bench byte-code check clean compose-check coverage demo docs example format help lock run servers
-.PHONY: audit bench-publish cluster-check image-name models-check
+.PHONY: audit bench-publish cluster-check image-name models-check update-pins
 .PHONY: test test-decoders test-long test-newest test-quick test-system
 .PHONY: always installed large-models quick-and-smoke small-models system-test-programs
 
@@ -215,9 +215,12 @@ lock: $(VENV)/.dev ## Update the lock files after a change of pyproject.toml
 	echo py-rattler | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/rattler.lock
 	echo uv | $(COMPILE) - -c $(LOCKS)/dev.lock -o $(LOCKS)/uv.lock
 
+update-pins: $(VENV)/.dev ## Raise every pin of the lock files to the newest version in its range
+	$(MAKE) lock LOCK_OPTIONS=--upgrade
+
 INSTALLED := --extra detect --extra s3 --extra pgvector --extra credentials --extra raw
 COMPILE := $(BIN)/uv pip compile -q --universal --generate-hashes --no-header \
-	--no-emit-index-url --no-emit-find-links
+	--no-emit-index-url --no-emit-find-links $(LOCK_OPTIONS)
 
 # -- set-up --------------------------------------------------------------------------------
 
