@@ -492,7 +492,7 @@ class Service:
             self.resume(role)
         self.set_trash(on=True)
         self.set_turns(on=False)
-        # Otherwise ``reconcile`` could write takedown records for photos that it has just read.
+        # Otherwise ``reconcile`` could write recovery records for photos that it has just read.
         self.pause("reconcile")
         names = set(self._database.list_collection_names()) - self._of_installation
         self._load({name: [] for name in names})

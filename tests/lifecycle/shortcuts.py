@@ -21,7 +21,7 @@ SHARD_READERS = (
     "backup.recovery.files",
     "backup.recovery.owners",
     "backup.recovery.skipping",
-    "backup.recovery.takedowns",
+    "backup.recovery.records",
 )
 
 

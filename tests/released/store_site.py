@@ -120,7 +120,7 @@ def file_hashes(space: Space) -> dict[str, str]:
     """Return the SHA-256 of each picture, upload record and recovery record, by its key."""
     return {
         str(path.relative_to(space.storage)): sha256(path.read_bytes()).hexdigest()
-        for path in (*space.files(), *space.takedowns())
+        for path in (*space.files(), *space.recovery_records())
         if path.name != "backup.lock"
     }
 

@@ -4,14 +4,14 @@ from unittest.mock import AsyncMock
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.backup.recovery.documents import DocumentRecovery
-from photo_pipeline.backup.recovery.missing_records import MissingTakedowns
-from photo_pipeline.backup.recovery.takedowns import TakedownRecovery
+from photo_pipeline.backup.recovery.missing_records import MissingRecords
+from photo_pipeline.backup.recovery.records import RecordRecovery
 
 
-def takedown_recovery(services: Services) -> TakedownRecovery:
+def record_recovery(services: Services) -> RecordRecovery:
     stores, blobs = services.all_stores, services.blobs
-    return TakedownRecovery(
-        missing=MissingTakedowns(stores, blobs, shared=False),
+    return RecordRecovery(
+        missing=MissingRecords(stores, blobs, shared=False),
         sources=AsyncMock(),
         stores=stores,
         blobs=blobs,
@@ -23,9 +23,9 @@ def takedown_recovery(services: Services) -> TakedownRecovery:
 
 
 async def recreate_documents(
-    takedowns: TakedownRecovery, preset: str | None = None, *, from_backup: bool
+    recovery: RecordRecovery, preset: str | None = None, *, from_backup: bool
 ) -> None:
     documents = DocumentRecovery(
-        takedowns=takedowns, usage=AsyncMock(), preset=preset, from_backup=from_backup
+        recovery=recovery, usage=AsyncMock(), preset=preset, from_backup=from_backup
     )
     await documents.create_all()

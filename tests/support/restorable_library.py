@@ -17,7 +17,7 @@ from photo_pipeline.backup.verify.run import verify
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.privacy import Privacy, implied_claims, privacy_changes
 from photo_pipeline.domain.rules.removal.blocklist import blocklist_entry
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.rules.review_changes import photo_judged
 from photo_pipeline.domain.rules.runs.editing import run_edited, with_edit
 from photo_pipeline.domain.rules.runs.job import ActivePhoto, StoredJob
@@ -25,7 +25,7 @@ from photo_pipeline.domain.values.actor import NOBODY, Actor
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.values.pictures.edit import PhotoEdit
 from photo_pipeline.domain.values.status import EventType
-from photo_pipeline.reconcile import takedowns
+from photo_pipeline.reconcile import recovery_records
 from photo_pipeline.reconcile.jobs.erasure import Erase
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import storage_identity
@@ -34,7 +34,7 @@ from photo_pipeline.storage import inventory
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.purpose import PHOTOS
-from photo_pipeline.storage.mongo import takedowns as sources
+from photo_pipeline.storage.mongo import recovery_records as sources
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.operations.restoring import restoring_changes
@@ -123,11 +123,11 @@ class Library:
         return photo.owner, moderators, label, not photo.erasure.in_archive
 
     async def reconcile(self) -> int:
-        recorder = takedowns.TakedownRecorder(
-            sources=sources.MongoTakedownSources(self.database),
+        recorder = recovery_records.RecoveryRecordWriter(
+            sources=sources.MongoRecoverySources(self.database),
             stores=self.stores,
             blobs=self.blobs,
-            bookmark=MongoBookmark(self.database, takedowns.BOOKMARK),
+            bookmark=MongoBookmark(self.database, recovery_records.BOOKMARK),
         )
         return await recorder(asyncio.Event())
 
@@ -161,7 +161,7 @@ async def stored_library(
     settings: Settings, database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> Library:
     monkeypatch.setattr(inventory, "MIN_AGE", -timedelta(minutes=1))
-    monkeypatch.setattr(takedowns, "OVERLAP", timedelta(0))
+    monkeypatch.setattr(recovery_records, "OVERLAP", timedelta(0))
     url, stores = settings.store.storage_url, mongo_stores(database)
     await storage_identity(url, PHOTOS, database).refresh()
     for name in ("photos", "jobs", "job_photos", "known_pictures"):

@@ -30,7 +30,7 @@ from photo_pipeline.domain.values.moderation import Gate, Moderation
 from photo_pipeline.domain.values.stage import ORIGINAL, Output
 from photo_pipeline.imaging.views import Views
 from photo_pipeline.pipeline.stages import detect
-from photo_pipeline.storage.operations.takedowns import record_takedowns_of
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records_of
 from support.api import api_over
 from support.fakes.site import FakeSite
 from support.owners import Caller
@@ -105,7 +105,7 @@ async def scored_site(
 ) -> AsyncIterator[ScoredSite]:
     """Yield a site with the presets file *tables*. It needs the marker mongodb."""
     world = World(stages=STAGES, mongodb=True)
-    world.photos.on_takedown(partial(record_takedowns_of, blobs=world.blobs))
+    world.photos.on_takedown(partial(write_recovery_records_of, blobs=world.blobs))
     plans = Plans(make_site_presets({}, tables, STAGES), STAGES)
     app = api_over(world, plans=plans, access=access)
     async with TestServer(app) as server, aiohttp.ClientSession() as http:

@@ -23,7 +23,7 @@ from photo_pipeline.domain.values.stage import Output
 from photo_pipeline.imaging.metadata.upload import read_upload
 from photo_pipeline.pipeline.stages import load
 from photo_pipeline.pipeline.worker.sandbox.executor import Step
-from photo_pipeline.storage.operations.takedowns import record_takedowns_of
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records_of
 from support.api import api_over
 from support.owners import Caller
 from support.pipeline import World
@@ -170,7 +170,7 @@ def all_stages_in_one_process() -> bool:
 @pytest.fixture(name="site")
 async def text_site(fused: bool | str) -> AsyncIterator[TextSite]:
     world = World(fused=fused, stages=STAGES, mongodb=True)
-    world.photos.on_takedown(partial(record_takedowns_of, blobs=world.blobs))
+    world.photos.on_takedown(partial(write_recovery_records_of, blobs=world.blobs))
     app = api_over(world, plans=Plans(make_presets(PRESETS, STAGES), STAGES))
     async with TestServer(app) as server, aiohttp.ClientSession() as http:
         yield TextSite(world, app[SERVICES], Caller(http, str(server.make_url(""))))

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
-from photo_pipeline.domain.rules.removal.takedowns import (
-    Takedown,
-    TakedownKind,
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecord,
+    RecoveryRecordKind,
     latest,
     preservation_of,
 )
@@ -15,12 +15,12 @@ from photo_pipeline.storage.blobs import (
     CHUNK_BYTES,
     IDENTITIES,
     ORIGINALS,
+    RECOVERY_RECORDS,
     RENDITIONS,
     SHARDS,
-    TAKEDOWNS,
     Blobs,
 )
-from photo_pipeline.storage.takedown_files import OWNERS, list_takedowns, with_details
+from photo_pipeline.storage.recovery_record_files import OWNERS, list_recovery_records, with_details
 
 CONCURRENT_COPIES: Final = 8
 
@@ -30,13 +30,15 @@ async def fill_bucket(source: Path, bucket: Blobs) -> None:
 
     ``recover`` would remove an erased photo again, but a bucket may keep or replicate every write.
     """
-    await _copy_missing(source, [source / TAKEDOWNS], bucket)  # first: they say what is erased
+    await _copy_missing(
+        source, [source / RECOVERY_RECORDS], bucket
+    )  # first: they say what is erased
     of_erased_owners = await _photos_of_erased_owners(bucket)
     for shard in SHARDS:
         folders = _photo_folders(source, shard)
         if not folders:
             continue
-        histories = await list_takedowns(shard, bucket)
+        histories = await list_recovery_records(shard, bucket)
         kept = []
         for folder in folders:
             history = histories.get(folder.name, [])
@@ -52,22 +54,22 @@ def _photo_folders(source: Path, shard: str) -> list[Path]:
 
 async def _photos_of_erased_owners(bucket: Blobs) -> set[str]:
     photo_ids: set[str] = set()
-    for records in (await list_takedowns(OWNERS, bucket)).values():
+    for records in (await list_recovery_records(OWNERS, bucket)).values():
         for record in records:
             erasure = await with_details(record, bucket)
             photo_ids.update(erasure.details.photo_ids)
     return photo_ids
 
 
-async def _is_erased(history: Sequence[Takedown], bucket: Blobs, *, with_owner: bool) -> bool:
+async def _is_erased(history: Sequence[RecoveryRecord], bucket: Blobs, *, with_owner: bool) -> bool:
     """Return whether a photo with this *history* is erased, and no moderator preserves it."""
-    if preservation := latest(history, TakedownKind.PRESERVED):
+    if preservation := latest(history, RecoveryRecordKind.PRESERVED):
         preservation = await with_details(preservation, bucket)
         if preservation_of(preservation).is_active:
             return False
-    if latest(history, TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER):
+    if latest(history, RecoveryRecordKind.ERASED, RecoveryRecordKind.ERASED_BY_OWNER):
         return True
-    return with_owner and not latest(history, TakedownKind.SPARED)
+    return with_owner and not latest(history, RecoveryRecordKind.SPARED)
 
 
 async def _copy_missing(source: Path, folders: Sequence[Path], bucket: Blobs) -> None:

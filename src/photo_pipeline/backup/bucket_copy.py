@@ -24,18 +24,18 @@ from photo_pipeline.runtime.text.plurals import counted
 from photo_pipeline.storage.blobs import (
     IDENTITIES,
     ORIGINALS,
+    RECOVERY_RECORDS,
     RENDITIONS,
     SHARDS,
-    TAKEDOWNS,
     FileStamp,
     is_size,
 )
-from photo_pipeline.storage.identity import takedown_count
+from photo_pipeline.storage.identity import recovery_record_count
 from photo_pipeline.storage.identity.id_files import key_of
 from photo_pipeline.storage.local.durable import TEMPORARY
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.storage.takedown_files import BANS, OWNERS
+from photo_pipeline.storage.recovery_record_files import BANS, OWNERS
 
 if TYPE_CHECKING:  # it needs the extra s3
     from photo_pipeline.storage.s3.blobs import S3Blobs
@@ -45,8 +45,8 @@ PHOTO_PARTS: Final = tuple(
 )
 RECORD_PARTS: Final = (
     IDENTITIES,
-    takedown_count.FOLDER,
-    *(f"{TAKEDOWNS}/{shard}" for shard in (*SHARDS, OWNERS, BANS)),
+    recovery_record_count.FOLDER,
+    *(f"{RECOVERY_RECORDS}/{shard}" for shard in (*SHARDS, OWNERS, BANS)),
 )
 """The recovery records come last, so that they explain every file that has vanished meanwhile."""
 CONCURRENT_FETCHES: Final = 16
@@ -122,9 +122,9 @@ class BucketCopy:
         """Remove the copies of the *unlisted* keys, unless the bucket should still have them."""
         if part == IDENTITIES:
             kept = {key_of(self.storage_id)}
-        elif part == takedown_count.FOLDER:
+        elif part == recovery_record_count.FOLDER:
             kept = set()
-        elif part.startswith(TAKEDOWNS):
+        elif part.startswith(RECOVERY_RECORDS):
             kept = unlisted  # the service never deletes a recovery record
         else:
             kept = set(await needed_among(unlisted, self.photos))

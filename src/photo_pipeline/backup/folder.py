@@ -14,7 +14,7 @@ from typing import Final, TextIO
 from photo_pipeline.backup.programs import format_size
 from photo_pipeline.errors import BackupError
 from photo_pipeline.storage.backends import local_folder
-from photo_pipeline.storage.blobs import TAKEDOWNS
+from photo_pipeline.storage.blobs import RECOVERY_RECORDS
 from photo_pipeline.storage.identity import generation
 from photo_pipeline.storage.local.durable import TEMPORARY, sync_folder
 from photo_pipeline.storage.upload_records import UPLOAD_RECORD
@@ -63,20 +63,20 @@ def only_command(folder: Path) -> Iterator[TextIO]:
             (folder / DUMP).unlink(missing_ok=True)
 
 
-def create_takedowns_folder(folder: Path) -> None:
+def create_recovery_records_folder(folder: Path) -> None:
     """Create the folder of the recovery records, if the site has had no takedown yet.
 
     restic lists *folder* only at its start, so it would miss a folder that appears later.
     """
-    takedowns = folder / TAKEDOWNS
+    records = folder / RECOVERY_RECORDS
     try:
-        takedowns.mkdir()
+        records.mkdir()
     except FileExistsError:
         return
     parent = folder.stat()
     with suppress(PermissionError):  # the roles must write there, also after a run as root
-        shutil.copymode(folder, takedowns)
-        os.chown(takedowns, parent.st_uid, parent.st_gid)
+        shutil.copymode(folder, records)
+        os.chown(records, parent.st_uid, parent.st_gid)
     sync_folder(folder)
 
 

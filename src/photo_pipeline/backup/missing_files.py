@@ -23,17 +23,17 @@ from photo_pipeline.backup.snapshot_files import (
     lacking_files,
 )
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.rules.removal.takedowns import Takedown, takedowns_of
+from photo_pipeline.domain.rules.removal.recovery_records import RecoveryRecord, recovery_records_of
 from photo_pipeline.domain.rules.removal.trash import undeleted
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import BackupError, MissingBlobError
-from photo_pipeline.reconcile.takedowns import BOOKMARK
+from photo_pipeline.reconcile.recovery_records import BOOKMARK
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import open_verified, storage_identity
 from photo_pipeline.runtime.lifecycle import finish_all
 from photo_pipeline.runtime.settings import Settings
 from photo_pipeline.storage.backends import local_folder, open_blobs
-from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs
+from photo_pipeline.storage.blobs import RECOVERY_RECORDS, Blobs
 from photo_pipeline.storage.identity.generation import Generation, Generations
 from photo_pipeline.storage.identity.id_files import id_file_content, key_of
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS
@@ -43,7 +43,7 @@ from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.original_checks import read_check_record
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.operations.takedowns import record_takedowns
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.upload_records import update_upload_record, upload_record_key
@@ -80,7 +80,7 @@ async def restore_missing_files(settings: Settings, *, dry_run: bool = False) ->
                 content = id_file_content(database.name, socket.gethostname())
                 await blobs.write(key_of(storage_id), content)
             show("writing the recovery records that no snapshot has")
-            await _record_takedowns(stores, blobs)
+            await _write_later_records(stores, blobs)
             await MongoBookmark(database, BOOKMARK).reset()  # reconcile adds the owners' erasures
             show("looking for files that are still missing")
             replaced = await _replace_rest(settings, database, blobs, refill.lost)
@@ -146,7 +146,7 @@ class Refill:
     ) -> AsyncIterator[SnapshotFile]:
         page: dict[str, SnapshotFile] = {}
         async for file in files:
-            if not file.key.startswith(TAKEDOWNS):
+            if not file.key.startswith(RECOVERY_RECORDS):
                 page[file.key] = file
             elif with_records:
                 yield file
@@ -166,7 +166,7 @@ class Refill:
                     await finish_all(self._put_back(FileBlobs(staging), key) for key in some_keys)
 
     async def _put_back(self, source: Blobs, key: str) -> None:
-        if key.startswith(TAKEDOWNS):
+        if key.startswith(RECOVERY_RECORDS):
             await copy_blob(source, key, self.blobs, key, sha256=None)
             self.copied += 1
             return
@@ -196,14 +196,14 @@ def _sha256(photo: Photo, key: str) -> str | None:
     return recorded.sha256 if recorded else None
 
 
-async def _record_takedowns(stores: Stores, blobs: Blobs) -> None:
+async def _write_later_records(stores: Stores, blobs: Blobs) -> None:
     """Write the later records, or ``recover`` could repeat a takedown that was undone since."""
     async for page in all_photos(stores.photos):
         entries = await stores.blocklist.entries([photo.id for photo in page])
-        records: list[Takedown] = []
+        records: list[RecoveryRecord] = []
         for photo in page:
-            records += takedowns_of(photo, entries.get(photo.id))
-        await record_takedowns(records, blobs)
+            records += recovery_records_of(photo, entries.get(photo.id))
+        await write_recovery_records(records, blobs)
 
 
 async def _replace_rest(

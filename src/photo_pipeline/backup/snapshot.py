@@ -13,7 +13,7 @@ from photo_pipeline.backup.folder import (
     DUMP,
     NOT_BACKED_UP,
     NOT_RESTORED,
-    create_takedowns_folder,
+    create_recovery_records_folder,
     only_command,
     require_space,
     working_folder,
@@ -117,7 +117,7 @@ class SnapshotSource:
     ) -> NewSnapshot:
         show("copying the dump and the photos" if has_photos else "copying the dump")
         if has_photos:
-            create_takedowns_folder(folder)
+            create_recovery_records_folder(folder)
         summary = await repository.back_up(
             folder,
             excluded=(*NOT_BACKED_UP, NOT_RESTORED),

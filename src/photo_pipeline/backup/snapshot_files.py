@@ -9,7 +9,13 @@ from photo_pipeline.backup.folder import STAGING, require_space
 from photo_pipeline.backup.programs import format_size, show
 from photo_pipeline.backup.repository import BackupSnapshot, Repository
 from photo_pipeline.runtime.text.plurals import counted
-from photo_pipeline.storage.blobs import ORIGINALS, RENDITIONS, SHARED_FOLDERS, TAKEDOWNS, Blobs
+from photo_pipeline.storage.blobs import (
+    ORIGINALS,
+    RECOVERY_RECORDS,
+    RENDITIONS,
+    SHARED_FOLDERS,
+    Blobs,
+)
 
 MAX_BATCH_FILES: Final = 2000  # each is an argument of restic, which compares it with every name
 
@@ -29,7 +35,10 @@ async def lacking_files(
     stored: set[str] = set()
     async for key, size in repository.files(snapshot):
         parts = key.split("/")
-        if parts[0] not in (ORIGINALS, RENDITIONS, TAKEDOWNS) or len(parts) <= SHARED_FOLDERS:
+        if (
+            parts[0] not in (ORIGINALS, RENDITIONS, RECOVERY_RECORDS)
+            or len(parts) <= SHARED_FOLDERS
+        ):
             continue
         shard = "/".join(parts[:SHARED_FOLDERS])
         if shard != listed_shard:

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import BinaryIO
 
 from photo_pipeline.domain.rules.changes import metadata_read
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.rules.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.domain.values.texts.fields import TAKEN_AT, Texts

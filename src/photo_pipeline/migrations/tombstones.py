@@ -6,7 +6,7 @@ from datetime import timedelta
 from typing import Final
 
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
-from photo_pipeline.storage.mongo.takedowns import MongoTombstones
+from photo_pipeline.storage.mongo.recovery_records import MongoTombstones
 from photo_pipeline.storage.photos import Photos
 
 INTERVAL_S: Final = 3600.0

@@ -21,10 +21,10 @@ from photo_pipeline.reconcile import (
     open_dead_letters,
     orphaned_files,
     outbox,
+    recovery_records,
     retained_files,
     stranded_events,
     superseded_cases,
-    takedowns,
     waiting_photos,
 )
 from photo_pipeline.reconcile.dead_letters import PREFETCH, DeadLetterRecorder
@@ -54,9 +54,9 @@ from photo_pipeline.storage.mongo.installation.state import (
     MongoSubscriberUses,
     MongoTopologyPrefixes,
 )
+from photo_pipeline.storage.mongo.recovery_records import MongoRecoverySources, MongoTombstones
 from photo_pipeline.storage.mongo.reruns import successful_reruns
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
-from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources, MongoTombstones
 
 LINK_TIMEOUT_S: Final = 5.0  # ample for connecting, and short enough not to delay a stop
 PURGE_METRICS_INTERVAL_S: Final = 10.0
@@ -280,11 +280,11 @@ def _periodic_tasks(
         photos=photos,
         remove_dead_messages=dead_queues.remove_dead_messages,
     )
-    record_takedowns = takedowns.TakedownRecorder(
-        sources=MongoTakedownSources(resources.database),
+    write_records = recovery_records.RecoveryRecordWriter(
+        sources=MongoRecoverySources(resources.database),
         stores=stores,
         blobs=blobs,
-        bookmark=bookmark(takedowns.BOOKMARK),
+        bookmark=bookmark(recovery_records.BOOKMARK),
     )
     measure_waiting = partial(
         waiting_photos.measure_waiting,
@@ -312,7 +312,7 @@ def _periodic_tasks(
         PeriodicTask("open dead letters", open_dead_letters.INTERVAL_S, measure_dead_letters),
         PeriodicTask("tombstones", tombstones.INTERVAL_S, clean_tombstones),
         PeriodicTask("left events", stranded_events.INTERVAL_S, warn_of_stranded_events),
-        PeriodicTask("takedowns", takedowns.INTERVAL_S, record_takedowns),
+        PeriodicTask("takedowns", recovery_records.INTERVAL_S, write_records),
         PeriodicTask("owed purges", PURGE_METRICS_INTERVAL_S, measure_purges),
         PeriodicTask("waiting photos", waiting_photos.INTERVAL_S, measure_waiting),
     )

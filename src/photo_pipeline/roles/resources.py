@@ -52,7 +52,7 @@ from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.server_time import follow_clock, synchronize_clock
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
-from photo_pipeline.storage.operations.takedowns import record_takedowns_of
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records_of
 from photo_pipeline.storage.stores import Stores
 
 
@@ -182,7 +182,7 @@ async def open_resources(
         probes = serving_probes(http.health_host, http.health_port, health, metrics)
         await stack.enter_async_context(probes)
         stores = mongo_stores(database)
-        stores.photos.on_takedown(partial(record_takedowns_of, blobs=blobs))
+        stores.photos.on_takedown(partial(write_recovery_records_of, blobs=blobs))
         refused_events = RefusedEvents(
             store=MongoRefusedEvents(database),
             photos=stores.photos,

@@ -15,8 +15,8 @@ from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
 from photo_pipeline.storage.identity.generation import Generations
 from photo_pipeline.storage.identity.heartbeat import Heartbeat
 from photo_pipeline.storage.identity.purpose import PHOTOS, Purpose
+from photo_pipeline.storage.identity.recovery_record_count import RecoveryRecordCount
 from photo_pipeline.storage.identity.restore_marker import RestoreMarker
-from photo_pipeline.storage.identity.takedown_count import TakedownCount
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.state import (
     PHOTO_STORAGE,
@@ -41,7 +41,7 @@ def storage_identity(url: str, purpose: Purpose, database: Database) -> StorageI
     )
     if purpose is PHOTOS:
         identity.generations = Generations(blobs, database)
-        identity.takedowns = TakedownCount(blobs, database)
+        identity.record_count = RecoveryRecordCount(blobs, database)
         identity.restore_marker = RestoreMarker(blobs, database)
         identity.heartbeat = Heartbeat(
             blobs=blobs,

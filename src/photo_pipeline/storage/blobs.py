@@ -17,8 +17,8 @@ ORIGINALS: Final = "originals"
 RENDITIONS: Final = "renditions"
 IDENTITIES: Final = "storage-ids"
 """The folder of the id files that tie a storage to its databases (see ``identity``)."""
-TAKEDOWNS: Final = "takedowns"
-"""The folder of the recovery records in ``takedown_files.py``, which outlive their photos."""
+RECOVERY_RECORDS: Final = "takedowns"
+"""The folder of the records in ``recovery_record_files.py``, which outlive their photos."""
 UPLOAD_PARTS: Final = "tmp/tus-"  # parts of resumable uploads; temporary, so backups omit them
 
 SHARED_FOLDERS: Final = 2

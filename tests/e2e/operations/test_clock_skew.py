@@ -19,7 +19,7 @@ from photo_pipeline.api.streaming.all_photos import RESUME_OVERLAP
 from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.pipeline import purging
 from photo_pipeline.reconcile.jobs import runner
-from photo_pipeline.storage.blobs import TAKEDOWNS, shard_of
+from photo_pipeline.storage.blobs import RECOVERY_RECORDS, shard_of
 from photo_pipeline.storage.mongo.client import Collection, Database, open_database
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
@@ -188,17 +188,19 @@ async def test_photos_are_listed_in_the_order_of_their_uploads(service: Service)
     assert [photo["id"] for photo in listed] == [newer, older]
 
 
-async def test_late_takedown_record_is_written(service: Service) -> None:
+async def test_late_recovery_record_is_written(service: Service) -> None:
     photo_id = await upload(service.behind)
     has_position = {"_id": "bookmark takedowns", "position": {"$exists": True}}
     await until(lambda: service.database["installation"].find_one(has_position))
-    folder = service.space.storage / TAKEDOWNS / shard_of(photo_id)
+    folder = service.space.storage / RECOVERY_RECORDS / shard_of(photo_id)
     folder.parent.mkdir(exist_ok=True)
     shutil.rmtree(folder, ignore_errors=True)
     folder.touch()  # a file in its place, so that the API cannot write the record
     await service.behind.json(f"/photos/{photo_id}", "DELETE", 202)
     folder.unlink()
-    await until(lambda: [path for path in service.space.takedowns() if photo_id in path.name])
+    await until(
+        lambda: [path for path in service.space.recovery_records() if photo_id in path.name]
+    )
 
 
 @pytest.mark.parametrize(("skew_s", "direction"), [(SKEW_S, "ahead"), (-SKEW_S, "behind")])

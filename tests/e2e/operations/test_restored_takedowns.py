@@ -86,7 +86,7 @@ async def test_nothing_comes_back_and_nothing_else_is_lost(terminal: Terminal) -
     assert [file for file in space.files() if gone & set(file.parts)] == []
     originals = [file for file in space.files() if "originals" in file.parts]
     assert len(originals) == len(before) - len(gone)  # no replaced file is left
-    stored = [f"{file.name}{file.read_bytes()}".encode() for file in space.takedowns()]
+    stored = [f"{file.name}{file.read_bytes()}".encode() for file in space.recovery_records()]
     async with open_database(space.environment["PHOTO_MONGO_URL"]) as database:
         for name in await database.list_collection_names():
             stored += [bson.encode(document) async for document in database[name].find()]

@@ -43,7 +43,7 @@ CONCURRENCY = 4
 UPLOADS = 20
 MAX_PER_DAY = MAX_RUNS_PER_PHOTO + UPLOADS
 ENTRIES_PER_RUN = 8  # queued, done, and two for each stage
-RECORDS_PER_EDIT = 2  # the takedown records `edited` and `restricted`
+RECORDS_PER_EDIT = 2  # the recovery records `edited` and `restricted`
 CAT = (SAMPLES / "cat-small.jpg").read_bytes()
 PRESETS = """
 [default]
@@ -283,7 +283,7 @@ async def test_repeated_requests_stay_within_the_limits(space: Space, tmp_path: 
             assert entries <= MAX_CHANGES_PER_PHOTO + (runs + 1) * ENTRIES_PER_RUN
             assert sizes == (0 if runs else MAX_CUSTOM_SIZES)
             assert len(stored) - sizes <= 4  # the original, two renditions and the edit
-            records = sum(photo_id in file.name for file in space.takedowns())
+            records = sum(photo_id in file.name for file in space.recovery_records())
             assert records == runs * RECORDS_PER_EDIT
             assert 1 <= outcomes <= runs + 1
         print("storage", _bytes(space.files()), "archive", _bytes(files_in(archive)))

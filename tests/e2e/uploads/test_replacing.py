@@ -108,7 +108,7 @@ async def test_a_photo_from_its_replacement_to_its_erasure(
         operator = Client(api.url, OPERATOR)
         await operator.wait_for_job((await operator.erase_owner("ada")).id)
     assert [file for file in (*space.files(), *files_in(archive)) if id_ in file.parts] == []
-    left = [file.read_bytes() for file in space.takedowns()]
+    left = [file.read_bytes() for file in space.recovery_records()]
     left += [bson.encode(document) async for document in database["photos"].find()]
     assert not any(b"quokka" in data or new.sha256.encode() in data for data in left)
 

@@ -17,7 +17,7 @@ from photo_pipeline.domain.values.claims import KEY, OWNER
 from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.pipeline.outbox import Outbox
 from photo_pipeline.reconcile.jobs.claims import delete_photos, restore_photos, set_private
-from photo_pipeline.storage.operations.takedowns import record_takedowns_of
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records_of
 from photo_pipeline.storage.photos import Selection, mark_deleted
 from support.pipeline import World
 from support.restorable_library import Library, stored_library  # noqa: F401
@@ -31,7 +31,7 @@ PUBLIC = Privacy(private=False, private_by_owner=False)
 
 @pytest.fixture(autouse=True)
 def record_at_once(library: Library) -> None:
-    library.stores.photos.on_takedown(partial(record_takedowns_of, blobs=library.blobs))
+    library.stores.photos.on_takedown(partial(write_recovery_records_of, blobs=library.blobs))
 
 
 async def add_job(library: Library, action: str, photo_id: str, **fields: object) -> StoredJob:

@@ -12,7 +12,7 @@ from photo_pipeline.migrations import tombstones
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.mongo.takedowns import MongoTombstones
+from photo_pipeline.storage.mongo.recovery_records import MongoTombstones
 from photo_pipeline.storage.operations.reporting import add_report
 from photo_pipeline.storage.photos import Photos, mark_deleted
 from support.pipeline import make_photo

@@ -11,7 +11,7 @@ from photo_pipeline.backup.verify.run import verify
 from photo_pipeline.domain.photo import Photo, Preservation, Removal, Report, Trash, utc_now
 from photo_pipeline.domain.rules.changes import Change
 from photo_pipeline.domain.rules.privacy import privacy_changes
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.rules.removal.trash import new_trash
 from photo_pipeline.domain.rules.review_changes import photo_judged, reports_dismissed
 from photo_pipeline.domain.rules.runs.reprocessing import PlannedPreset, rerun_in_trash

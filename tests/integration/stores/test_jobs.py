@@ -21,7 +21,7 @@ from photo_pipeline.errors import UnknownJobError
 from photo_pipeline.storage.mongo import jobs as mongo_jobs
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.jobs import MongoJobs
-from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
+from photo_pipeline.storage.mongo.recovery_records import MongoRecoverySources
 
 pytestmark = pytest.mark.smoke
 
@@ -181,6 +181,6 @@ async def test_list_that_outlives_a_restore_blocks_no_new_job(
     for name in ("jobs", "job_state"):
         await database[name].delete_many({})
 
-    await jobs.reserve_ids(await MongoTakedownSources(database).highest_named_job())
+    await jobs.reserve_ids(await MongoRecoverySources(database).highest_named_job())
 
     assert (await _add(jobs)).id > lost.id

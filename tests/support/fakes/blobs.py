@@ -53,7 +53,7 @@ class FakeBlobs:
         return {key: data for key, data in self.data.items() if not key.endswith("/upload.json")}
 
     def of_photos(self) -> set[str]:
-        """Return all keys except those of takedown records."""
+        """Return all keys except those of recovery records."""
         return {key for key in self.data if not key.startswith("takedowns/")}
 
     @asynccontextmanager

@@ -23,7 +23,7 @@ from photo_pipeline.reconcile.jobs.emptying import EmptyTrash
 from photo_pipeline.reconcile.jobs.runner import JobRunner
 from photo_pipeline.reconcile.retained_files import empty_expired
 from photo_pipeline.runtime.settings import read_settings
-from photo_pipeline.storage.operations.takedowns import record_takedowns_of
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records_of
 from support.api import PHOTO, api_over
 from support.fakes.jobs import no_gate_problem
 from support.fakes.outbox import outbox_of
@@ -133,7 +133,7 @@ class FakeSite:
 
 @pytest.fixture(name="site")
 async def fake_site(world: World, request: pytest.FixtureRequest) -> AsyncIterator[FakeSite]:
-    world.photos.on_takedown(partial(record_takedowns_of, blobs=world.blobs))
+    world.photos.on_takedown(partial(write_recovery_records_of, blobs=world.blobs))
     photo = make_photo(owner="ada")
     await world.blobs.write(photo.original, b"photo")
     await world.accept(photo)

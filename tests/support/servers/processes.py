@@ -24,7 +24,7 @@ from obstore.store import S3Store
 from photo_pipeline.embedded.ports import LOOPBACK
 from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.pipeline.worker.sandbox.process import START_TIMEOUT_S
-from photo_pipeline.storage.blobs import IDENTITIES, TAKEDOWNS
+from photo_pipeline.storage.blobs import IDENTITIES, RECOVERY_RECORDS
 from photo_pipeline.storage.identity.generation import FOLDER as GENERATIONS
 from support.http_contract import checking, http_contract
 from support.models import USUAL_NSFW_MODEL
@@ -94,16 +94,16 @@ class Space:
 
     def files(self) -> list[Path | StoredObject]:
         """Every file of photos in the storage, temporary ones included."""
-        of_site = {GENERATIONS, IDENTITIES, TAKEDOWNS}
+        of_site = {GENERATIONS, IDENTITIES, RECOVERY_RECORDS}
         return [path for path in self._all_files() if of_site.isdisjoint(path.parts)]
 
     def pictures(self) -> list[Path | StoredObject]:
         """The ``files`` except upload records."""
         return [path for path in self.files() if path.name != "upload.json"]
 
-    def takedowns(self) -> list[Path | StoredObject]:
-        """The records of takedowns."""
-        files = (path for path in self._all_files() if TAKEDOWNS in path.parts)
+    def recovery_records(self) -> list[Path | StoredObject]:
+        """The recovery records."""
+        files = (path for path in self._all_files() if RECOVERY_RECORDS in path.parts)
         return [path for path in files if path.parts[-2] != "count"]
 
     def _all_files(self) -> list[Path | StoredObject]:

@@ -13,7 +13,11 @@ from photo_pipeline.backup.folder import working_folder
 from photo_pipeline.backup.programs import ProgramResult
 from photo_pipeline.backup.repository import BackupSnapshot, BackupSummary, Repository
 from photo_pipeline.domain.photo import new_photo_id, utc_now
-from photo_pipeline.domain.rules.removal.takedowns import Takedown, TakedownDetails, TakedownKind
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecord,
+    RecoveryRecordDetails,
+    RecoveryRecordKind,
+)
 from photo_pipeline.errors import BackupError
 from photo_pipeline.runtime.settings import read_settings, with_settings_file
 from photo_pipeline.runtime.settings.restic import (
@@ -23,7 +27,7 @@ from photo_pipeline.runtime.settings.restic import (
 )
 from photo_pipeline.storage.blobs import original_key
 from photo_pipeline.storage.local.files import FileBlobs
-from photo_pipeline.storage.operations.takedowns import record_takedowns
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records
 
 SAVED = {"RESTIC_REPOSITORY": "/saved", "RESTIC_PASSWORD": "saved", "AWS_ACCESS_KEY_ID": "backups"}
 
@@ -169,11 +173,13 @@ async def test_bucket_gets_what_it_lacks_unless_erased(tmp_path: Path, kinds, is
     present = original_key(new_photo_id(), "b.jpg")
     await snapshot.write_all(dict.fromkeys((lacking, present, "database.archive"), b"old"))
     await bucket.write(present, b"newer")
-    details = TakedownDetails(photo_ids=(photo_id,), preserve_until=utc_now() + timedelta(days=1))
-    for kind in map(TakedownKind, kinds.split()):
-        subject = "ada" if kind is TakedownKind.OWNER_ERASED else photo_id
-        record = Takedown(subject=subject, kind=kind, at=utc_now(), details=details)
-        await record_takedowns([record], bucket)
+    details = RecoveryRecordDetails(
+        photo_ids=(photo_id,), preserve_until=utc_now() + timedelta(days=1)
+    )
+    for kind in map(RecoveryRecordKind, kinds.split()):
+        subject = "ada" if kind is RecoveryRecordKind.OWNER_ERASED else photo_id
+        record = RecoveryRecord(subject=subject, kind=kind, at=utc_now(), details=details)
+        await write_recovery_records([record], bucket)
 
     await fill_bucket(tmp_path / "snapshot", bucket)
 

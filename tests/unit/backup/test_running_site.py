@@ -22,7 +22,7 @@ from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.storage.identity import comparison, heartbeat, id_files
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 from photo_pipeline.storage.identity.purpose import PHOTOS
-from photo_pipeline.storage.identity.takedown_count import TakedownCount
+from photo_pipeline.storage.identity.recovery_record_count import RecoveryRecordCount
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
@@ -51,7 +51,7 @@ class Site:
         await MongoPhotos(self.database).insert(photo)
 
     async def take_down(self) -> None:
-        await TakedownCount(FileBlobs(self.folder), self.database).increment()
+        await RecoveryRecordCount(FileBlobs(self.folder), self.database).increment()
 
     async def send_heartbeat(self) -> None:
         await self.role().heartbeat.send_if_due(id_file_was_seen=True)

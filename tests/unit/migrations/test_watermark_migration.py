@@ -10,7 +10,11 @@ from photo_pipeline.api.services.pictures.served_photos import ServedPhotos
 from photo_pipeline.backup.recovery.repeating import repeated_restriction
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.preset import Preset, Presets, make_presets
-from photo_pipeline.domain.rules.removal.takedowns import Takedown, TakedownDetails, TakedownKind
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecord,
+    RecoveryRecordDetails,
+    RecoveryRecordKind,
+)
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.migrations import clean_renditions
 from photo_pipeline.migrations.clean_renditions import CleanRenditionsMigration
@@ -259,9 +263,13 @@ async def test_without_the_primary_only_photos_that_need_no_migration_are_served
         await served.get(own)
 
 
-def record_of(photo_id: str, preset: Preset) -> Takedown:
-    details = TakedownDetails(preset=preset.name, preset_version=preset.version, private=False)
-    return Takedown(subject=photo_id, kind=TakedownKind.RESTRICTED, at=utc_now(), details=details)
+def record_of(photo_id: str, preset: Preset) -> RecoveryRecord:
+    details = RecoveryRecordDetails(
+        preset=preset.name, preset_version=preset.version, private=False
+    )
+    return RecoveryRecord(
+        subject=photo_id, kind=RecoveryRecordKind.RESTRICTED, at=utc_now(), details=details
+    )
 
 
 async def test_recovery_record_from_either_side_of_the_migration_changes_nothing(site) -> None:

@@ -28,13 +28,13 @@ from photo_pipeline.domain.rules.removal.blocklist import (
     Likeness,
     listed_picture,
 )
-from photo_pipeline.domain.rules.removal.takedowns import unblocking_of
+from photo_pipeline.domain.rules.removal.recovery_records import unblocking_of
 from photo_pipeline.domain.values.pictures.fingerprint import Fingerprint
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import read_body, read_query
 from photo_pipeline.storage.inventory import is_photo_id
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
-from photo_pipeline.storage.operations.takedowns import try_to_record
+from photo_pipeline.storage.operations.recovery_records import try_to_record
 
 log = structlog.get_logger()
 

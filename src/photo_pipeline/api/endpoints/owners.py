@@ -29,7 +29,7 @@ from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import MAX_VALUES, read_body, read_query
 from photo_pipeline.runtime.settings import MIB
 from photo_pipeline.runtime.settings.field_types import Bytes
-from photo_pipeline.storage.operations.takedowns import (
+from photo_pipeline.storage.operations.recovery_records import (
     record_ban,
     record_owner_erasure,
     unless_unavailable,

@@ -11,7 +11,7 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.combining import preset_for_owner
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.changes import Change
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.rules.runs.editing import (
     held_as_uncovered,
     loses_cover,

@@ -8,10 +8,10 @@ from pydantic import BeforeValidator
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.domain.photo import Photo, Preservation, utc_now
-from photo_pipeline.domain.rules.removal.takedowns import decision_time, takedowns_of
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time, recovery_records_of
 from photo_pipeline.errors import PhotoDeletedError
 from photo_pipeline.runtime.text.user_input import parse_times
-from photo_pipeline.storage.operations.takedowns import try_to_record
+from photo_pipeline.storage.operations.recovery_records import try_to_record
 
 log = structlog.get_logger()
 
@@ -59,5 +59,5 @@ async def _record(photo_id: str, preservation: Preservation, services: Services)
     until = preservation.until and preservation.until.isoformat()
     log.info("photo.preserved", photo_id=photo_id, until=until, by=preservation.by)
     photo = await services.all_stores.photos.get(photo_id)
-    await try_to_record(takedowns_of(photo), services.blobs)
+    await try_to_record(recovery_records_of(photo), services.blobs)
     return photo

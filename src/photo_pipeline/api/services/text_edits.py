@@ -13,7 +13,7 @@ from typing import Any, Final
 from photo_pipeline.api.services import Services
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.changes import Change, after_edit
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.rules.runs.replacing import with_candidate
 from photo_pipeline.domain.rules.runs.reprocessing import redraw
 from photo_pipeline.domain.values.stage import ALT_TEXT, Parameters, Stage, Subject

@@ -51,7 +51,7 @@ from photo_pipeline.runtime.http.validation import PRIVATE
 from photo_pipeline.storage.blobs import Upload, Written, original_key
 from photo_pipeline.storage.mongo.access.credentials import StoredUploadUrl
 from photo_pipeline.storage.operations.file_removal import remove_deleted
-from photo_pipeline.storage.operations.takedowns import unless_unavailable
+from photo_pipeline.storage.operations.recovery_records import unless_unavailable
 from photo_pipeline.storage.photos import find_photo
 from photo_pipeline.storage.upload_records import write_upload_record
 

@@ -7,9 +7,13 @@ publish what was hidden or deleted.
 from datetime import datetime, timedelta
 from typing import Final
 
-from photo_pipeline.backup.recovery.missing_records import MissingTakedowns
+from photo_pipeline.backup.recovery.missing_records import MissingRecords
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.rules.removal.takedowns import REMOVALS, TakedownKind, latest
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    REMOVALS,
+    RecoveryRecordKind,
+    latest,
+)
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.storage.blobs import Blobs, archived_day
 from photo_pipeline.storage.inventory import has_original, is_photo_id
@@ -34,7 +38,7 @@ async def complete_until(database: Database) -> datetime | None:
 
 
 async def only_in_archive(
-    archive: Blobs, missing: MissingTakedowns, *, since: datetime
+    archive: Blobs, missing: MissingRecords, *, since: datetime
 ) -> dict[str, str]:
     """Return the archive's folder of each lost upload *since* that time, by photo id."""
     folders = {}
@@ -56,10 +60,10 @@ async def _photo_ids(archive: Blobs, folder: str) -> list[str]:
     return sorted(filter(is_photo_id, names))
 
 
-async def _is_lost(photo_id: str, missing: MissingTakedowns) -> bool:
+async def _is_lost(photo_id: str, missing: MissingRecords) -> bool:
     """Return whether the storage lacks the photo, although no record says that it was deleted."""
     if await has_original(photo_id, missing.blobs):
         return False
     history = await missing.history(photo_id)
-    last = latest(history, *REMOVALS, TakedownKind.RESTORED)
-    return last is None or last.kind is TakedownKind.RESTORED
+    last = latest(history, *REMOVALS, RecoveryRecordKind.RESTORED)
+    return last is None or last.kind is RecoveryRecordKind.RESTORED

@@ -3,14 +3,14 @@
 A recovery lifts no ban, because a later ban may have no record.
 """
 
-from photo_pipeline.backup.recovery.missing_records import MissingTakedowns
-from photo_pipeline.domain.rules.removal.takedowns import Takedown, TakedownKind
-from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
-from photo_pipeline.storage.takedown_files import BANS, list_takedowns, with_details
+from photo_pipeline.backup.recovery.missing_records import MissingRecords
+from photo_pipeline.domain.rules.removal.recovery_records import RecoveryRecord, RecoveryRecordKind
+from photo_pipeline.storage.mongo.recovery_records import MongoRecoverySources
+from photo_pipeline.storage.recovery_record_files import BANS, list_recovery_records, with_details
 
 
 async def repeat_bans(
-    missing: MissingTakedowns, sources: MongoTakedownSources, *, dry_run: bool = False
+    missing: MissingRecords, sources: MongoRecoverySources, *, dry_run: bool = False
 ) -> list[str]:
     """Ban owners again; return a line for each owner whose limit differed from their record."""
     owners = missing.stores.owners
@@ -21,7 +21,7 @@ async def repeat_bans(
     for record in records:
         owner = owner_by_hash.get(record.subject)
         is_banned = await owners.is_banned(owner)
-        if is_banned == (record.kind is TakedownKind.BANNED):
+        if is_banned == (record.kind is RecoveryRecordKind.BANNED):
             continue
         if owner is None:
             lines.append(f"owner with SHA-256 {record.subject}: unknown, so not banned again")
@@ -36,13 +36,13 @@ async def repeat_bans(
     return lines
 
 
-async def _latest_records(missing: MissingTakedowns) -> list[Takedown]:
+async def _latest_records(missing: MissingRecords) -> list[RecoveryRecord]:
     """Return each owner's latest record, unless an erasure has removed their limit since."""
     erasures = missing.stores.erasures
     storage_id = await erasures.storage_id()
     missing_erasures = {each.subject: each.at for each in await missing.of_owners()}  # in a dry run
     latest = []
-    for subject, history in (await list_takedowns(BANS, missing.blobs)).items():
+    for subject, history in (await list_recovery_records(BANS, missing.blobs)).items():
         erased_at = missing_erasures.get(subject) or await erasures.remembered_owner(subject)
         records = [each for each in history if erased_at is None or erased_at < each.at]
         if missing.shared:
@@ -50,6 +50,6 @@ async def _latest_records(missing: MissingTakedowns) -> list[Takedown]:
             records = [each for each in records if each.details.storage_id == storage_id]
         if records:  # within one millisecond, a ban overrides its lifting
             latest.append(
-                max(records, key=lambda each: (each.at, each.kind is TakedownKind.BANNED))
+                max(records, key=lambda each: (each.at, each.kind is RecoveryRecordKind.BANNED))
             )
     return latest

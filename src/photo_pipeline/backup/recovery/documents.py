@@ -11,13 +11,17 @@ from dataclasses import dataclass
 from typing import Final
 
 from photo_pipeline.backup.recovery.files import read_original
+from photo_pipeline.backup.recovery.records import RecordRecovery
 from photo_pipeline.backup.recovery.repeating import recreated
-from photo_pipeline.backup.recovery.takedowns import TakedownRecovery
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import added_restrictions
 from photo_pipeline.domain.rules.removal.blocklist import Likeness
-from photo_pipeline.domain.rules.removal.takedowns import Takedown, TakedownKind, latest
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecord,
+    RecoveryRecordKind,
+    latest,
+)
 from photo_pipeline.domain.rules.runs.editing import held_as_uncovered, loses_cover, with_edit
 from photo_pipeline.domain.rules.runs.new_photo import new_photo
 from photo_pipeline.domain.values.names import DEFAULT_PRESET
@@ -31,7 +35,7 @@ from photo_pipeline.storage.edit_files import StoredEdit, read_edit
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.storage.takedown_files import with_details
+from photo_pipeline.storage.recovery_record_files import with_details
 from photo_pipeline.storage.upload_records import (
     UploadRecord,
     change_recorded_owner,
@@ -81,14 +85,14 @@ class DocumentRecovery:
     gets a document, even if nothing names its preset.
     """
 
-    takedowns: TakedownRecovery
+    recovery: RecordRecovery
     usage: OwnerUsage
     preset: str | None
     from_backup: bool
 
     async def create_all(self) -> RecreatedDocuments:
-        photos = self.takedowns.stores.photos
-        blobs = self.takedowns.blobs
+        photos = self.recovery.stores.photos
+        blobs = self.recovery.blobs
         if not self.from_backup:
             await wait_for_new_files(photos, blobs)
         documents = RecreatedDocuments()
@@ -115,7 +119,7 @@ class DocumentRecovery:
         """Return the preset for a photo with this *record*, or None if it would be a guess."""
         if record is None and self.preset is None and not self.from_backup:
             return None
-        presets = self.takedowns.plans().presets
+        presets = self.recovery.plans().presets
         requested = presets.named(self.preset or DEFAULT_PRESET)
         if record is None:
             return _ChosenPreset(requested, _NO_RECORD if self.from_backup else None)
@@ -132,24 +136,22 @@ class DocumentRecovery:
         return _ChosenPreset(chosen)
 
     async def _has_restriction_record(self, photo_id: str) -> bool:
-        history = await self.takedowns.missing.history(photo_id)
-        return latest(history, TakedownKind.RESTRICTED) is not None
+        history = await self.recovery.missing.history(photo_id)
+        return latest(history, RecoveryRecordKind.RESTRICTED) is not None
 
     async def _photo_of(
         self, photo_id: str, key: str, record: UploadRecord | None, chosen: _ChosenPreset
     ) -> Photo:
-        takedowns = self.takedowns
+        recovery = self.recovery
         version = record.decoder_version if record else DecoderVersion.FIRST
-        original = await read_original(key, version, takedowns.blobs, takedowns.max_pixels)
-        label = await takedowns.stores.blocklist.label_of(
-            Likeness(original.sha256), ignore=photo_id
-        )
+        original = await read_original(key, version, recovery.blobs, recovery.max_pixels)
+        label = await recovery.stores.blocklist.label_of(Likeness(original.sha256), ignore=photo_id)
         photo = new_photo(
             id=photo_id,
             **vars(original),
             owner=await self._owner(record),
             preset=chosen.preset,
-            pipeline=takedowns.plans().stages_of(chosen.preset),
+            pipeline=recovery.plans().stages_of(chosen.preset),
             private=chosen.doubt is not None,
             blocklist_label=label,
             trace=trace_of({}),
@@ -158,21 +160,21 @@ class DocumentRecovery:
             layers = photo.layers.with_blanks(record.overridden_texts)
             photo = Photo(**vars(photo) | layers.stored | layers.shown)
         # After a replacement, the stored edit is that of another file. The records have both.
-        history = await takedowns.missing.history(photo_id)
-        was_replaced = latest(history, TakedownKind.REPLACED) is not None
-        if not was_replaced and (stored := await read_edit(photo_id, takedowns.blobs)):
+        history = await recovery.missing.history(photo_id)
+        was_replaced = latest(history, RecoveryRecordKind.REPLACED) is not None
+        if not was_replaced and (stored := await read_edit(photo_id, recovery.blobs)):
             photo = with_edit(photo, stored.edit, focal_point=None, at=stored.at)
             if await self._has_lost_cover(stored, history):
                 photo = held_as_uncovered(photo, stored.at)
         return recreated(photo)
 
-    async def _has_lost_cover(self, stored: StoredEdit, history: Sequence[Takedown]) -> bool:
+    async def _has_lost_cover(self, stored: StoredEdit, history: Sequence[RecoveryRecord]) -> bool:
         """Return whether the *stored* edit needs an approval, which its file does not say."""
-        record = latest(history, TakedownKind.EDITED)
+        record = latest(history, RecoveryRecordKind.EDITED)
         # Without a stored edit to apply, or with a later record, the record itself is repeated.
         if stored.edit is None or record is None or record.at > stored.at:
             return False
-        details = (await with_details(record, self.takedowns.blobs)).details
+        details = (await with_details(record, self.recovery.blobs)).details
         return details.uncovered or loses_cover(details.edit, stored.edit)
 
     async def _owner(self, record: UploadRecord | None) -> str | None:
@@ -182,22 +184,22 @@ class DocumentRecovery:
         """
         if record is None or record.owner is None:
             return None
-        erased_at = await self.takedowns.stores.erasures.remembered_owner(owner_hash(record.owner))
+        erased_at = await self.recovery.stores.erasures.remembered_owner(owner_hash(record.owner))
         return None if erased_at and erased_at >= record.at else record.owner
 
     async def _insert(self, photo: Photo, doubt: str | None) -> bool:
         """Store *photo*, and apply its recovery records; return whether it was still missing."""
-        takedowns = self.takedowns
+        recovery = self.recovery
         if photo.owner:
             await self.usage.create(photo.owner)  # this may have been the owner's first photo
-        is_new = await takedowns.stores.photos.insert(photo)
+        is_new = await recovery.stores.photos.insert(photo)
         # Schedule a purge: cached pictures may predate an edit, or use a less strict preset.
-        await takedowns.stores.purges.owe(photo.id, utc_now())
-        records = await takedowns.missing.of_photo(photo.id)
-        await takedowns.repeat(records)
+        await recovery.stores.purges.owe(photo.id, utc_now())
+        records = await recovery.missing.of_photo(photo.id)
+        await recovery.repeat(records)
         # The record of a restriction ends the doubt, because it names the preset and the privacy.
-        if doubt and latest(records, TakedownKind.RESTRICTED) is None:
-            takedowns.report_private(photo.id, doubt)
-        await takedowns.report_if_public(photo.id)
-        await takedowns.report_if_held(photo.id)
+        if doubt and latest(records, RecoveryRecordKind.RESTRICTED) is None:
+            recovery.report_private(photo.id, doubt)
+        await recovery.report_if_public(photo.id)
+        await recovery.report_if_held(photo.id)
         return is_new

@@ -37,7 +37,7 @@ from photo_pipeline.storage.inventory import (
     is_unchanged,
     with_files,
 )
-from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
+from photo_pipeline.storage.mongo.recovery_records import MongoRecoverySources
 from photo_pipeline.storage.operations.file_removal import may_remove_files, remove_deleted
 from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.vectors import lacking_vectors
@@ -200,7 +200,7 @@ async def remove_deleted_files(photos: Photos, blobs: Blobs) -> int:
     return removed
 
 
-async def remove_lost_upload_parts(sources: MongoTakedownSources, blobs: Blobs) -> None:
+async def remove_lost_upload_parts(sources: MongoRecoverySources, blobs: Blobs) -> None:
     """Remove the parts of resumable uploads that the database lacks: no erasure would find them."""
     folder, _, prefix = UPLOAD_PARTS.partition("/")
     # List before reading the records, so that a part that is added meanwhile stays.

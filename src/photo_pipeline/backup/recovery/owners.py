@@ -6,7 +6,7 @@ must not name an owner either whose erasure would not find it.
 
 import asyncio
 
-from photo_pipeline.backup.recovery.takedowns import TakedownRecovery
+from photo_pipeline.backup.recovery.records import RecordRecovery
 from photo_pipeline.domain.photo import WITH_FILES
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.storage.blobs import SHARDS
@@ -21,13 +21,13 @@ from photo_pipeline.storage.upload_records import (
 )
 
 
-async def repeat_transfers(takedowns: TakedownRecovery, usage: OwnerUsage) -> int:
+async def repeat_transfers(recovery: RecordRecovery, usage: OwnerUsage) -> int:
     """Repeat the missing transfers, correct the other records, and return the number of transfers.
 
     Call this before any other repair, which would make the documents newer than the records.
     """
-    photos = takedowns.stores.photos
-    blobs = takedowns.blobs
+    photos = recovery.stores.photos
+    blobs = recovery.blobs
     transfers = 0
     for shard in SHARDS:
         async for page in aged_pages(blobs, shard, END_OF_TIME):
@@ -36,16 +36,16 @@ async def repeat_transfers(takedowns: TakedownRecovery, usage: OwnerUsage) -> in
             owners = {photo.id: photo.owner for photo in await photos.get_all(ids)}
             for photo_id, record in zip(ids, records, strict=True):
                 if record and record.owner != owners.get(photo_id):
-                    transfers += await _settle(photo_id, record, takedowns, usage)
+                    transfers += await _settle(photo_id, record, recovery, usage)
     return transfers
 
 
 async def _settle(
-    photo_id: str, record: UploadRecord, takedowns: TakedownRecovery, usage: OwnerUsage
+    photo_id: str, record: UploadRecord, recovery: RecordRecovery, usage: OwnerUsage
 ) -> bool:
     """Change the document or its *record*; return whether the photo was transferred."""
-    blobs = takedowns.blobs
-    photo = await find_photo(takedowns.stores.photos, photo_id)  # again: the roles may be running
+    blobs = recovery.blobs
+    photo = await find_photo(recovery.stores.photos, photo_id)  # again: the roles may be running
     if photo is None:
         if not await has_original(photo_id, blobs):  # otherwise it will get a document
             await change_recorded_owner(photo_id, None, blobs)
@@ -53,7 +53,7 @@ async def _settle(
     if record.at > photo.updated_at and photo.status is not PhotoStatus.DELETED:
         if record.owner:
             await usage.create(record.owner)
-        return await takedowns.change_owner(photo_id, photo.owner, record.owner)
+        return await recovery.change_owner(photo_id, photo.owner, record.owner)
     if photo.removal in WITH_FILES:
         await change_recorded_owner(photo_id, photo.owner, blobs, since=photo.updated_at)
     return False

@@ -32,10 +32,10 @@ from photo_pipeline.domain.rules.privacy import (
     with_claims,
 )
 from photo_pipeline.domain.rules.removal.erasure import ERASED, NO_FILE
-from photo_pipeline.domain.rules.removal.takedowns import (
-    Takedown,
-    TakedownDetails,
-    TakedownKind,
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecord,
+    RecoveryRecordDetails,
+    RecoveryRecordKind,
     claims_of_deletion,
     decision_time,
     keeps_in_trash,
@@ -101,12 +101,12 @@ def hold_reason(photo: Photo) -> str | None:
     return moderation.reason or HELD
 
 
-def repeated_verdict(photo: Photo, record: Takedown, blocklist_label: str | None) -> Change:
-    if record.kind is TakedownKind.UNDECIDED:
+def repeated_verdict(photo: Photo, record: RecoveryRecord, blocklist_label: str | None) -> Change:
+    if record.kind is RecoveryRecordKind.UNDECIDED:
         return decisions_withdrawn(
             photo, by=MODERATOR, reason=REASON, blocklist_label=blocklist_label, at=record.at
         )
-    approve = record.kind is TakedownKind.APPROVED
+    approve = record.kind is RecoveryRecordKind.APPROVED
     is_same = photo.moderation is not None and photo.moderation.verdict == record.kind.value
     reason = None if is_same else REASON  # None keeps the moderator's reason
     verdict = verdicts.on_decision(
@@ -117,7 +117,7 @@ def repeated_verdict(photo: Photo, record: Takedown, blocklist_label: str | None
 
 
 def repeated_edit(
-    photo: Photo, record: Takedown, blocklist_label: str | None, *, at: datetime
+    photo: Photo, record: RecoveryRecord, blocklist_label: str | None, *, at: datetime
 ) -> Change:
     """Return the change that gives *photo* the edit of *record*, and starts another run.
 
@@ -143,7 +143,7 @@ def repeated_edit(
 
 
 def repeated_restriction(
-    photo: Photo, record: Takedown, planned: PlannedPreset | None, blocklist_label: str | None
+    photo: Photo, record: RecoveryRecord, planned: PlannedPreset | None, blocklist_label: str | None
 ) -> list[Change]:
     """Return the changes that give *photo* the privacy, the preset and the hold of *record*.
 
@@ -159,7 +159,7 @@ def repeated_restriction(
 
 
 def _restricting_run(
-    photo: Photo, record: Takedown, planned: PlannedPreset | None, blocklist_label: str | None
+    photo: Photo, record: RecoveryRecord, planned: PlannedPreset | None, blocklist_label: str | None
 ) -> Change | None:
     """Return the run that gives *photo* the recorded preset and hold; None if it has both."""
     details = record.details
@@ -195,12 +195,12 @@ def _restricting_run(
     return replacing_run(photo, replace(change, sets=sets, purge=PurgeCause.TAKEDOWN))
 
 
-def repeated_restore(tombstone: Photo, record: Takedown, label: str | None) -> list[Change]:
+def repeated_restore(tombstone: Photo, record: RecoveryRecord, label: str | None) -> list[Change]:
     """Return the changes that take a photo out of the trash, whatever its date and the quota."""
     return [replace(each, usage={}) for each in photo_restored(tombstone, label, at=record.at)]
 
 
-def repeated_deletion(photo: Photo, record: Takedown) -> Change:
+def repeated_deletion(photo: Photo, record: RecoveryRecord) -> Change:
     """Return the deletion of *record*.
 
     The deletion keeps its original time, so that it needs no second record.
@@ -225,7 +225,7 @@ def keeping_takedown_time(photo: Photo, change: Change) -> Change:
 
 def repeated_replacement(
     photo: Photo,
-    record: Takedown,
+    record: RecoveryRecord,
     file: OriginalFile,
     blocklist_label: str | None,
     *,
@@ -254,7 +254,9 @@ def repeated_replacement(
     return replace(change, sets={**sets, **change.sets})
 
 
-def lost_replacement(photo: Photo, record: Takedown, blocklist_label: str | None) -> list[Change]:
+def lost_replacement(
+    photo: Photo, record: RecoveryRecord, blocklist_label: str | None
+) -> list[Change]:
     """Return the changes for a photo whose new file is lost: it keeps its file, but is private.
 
     Somebody may have replaced the picture to withdraw it. The photo also gets its own edit again,
@@ -264,8 +266,10 @@ def lost_replacement(photo: Photo, record: Takedown, blocklist_label: str | None
     without_candidate = dict.fromkeys(("candidate", "replacement"))
     photo = photo.model_copy(update=without_candidate)
     claims = requested_claims(photo, private=True, by_owner=False, at=at)
-    details = TakedownDetails(edit=photo.edit)
-    own_edit = Takedown(subject=photo.id, kind=TakedownKind.EDITED, at=at, details=details)
+    details = RecoveryRecordDetails(edit=photo.edit)
+    own_edit = RecoveryRecord(
+        subject=photo.id, kind=RecoveryRecordKind.EDITED, at=at, details=details
+    )
     run = repeated_edit(with_claims(photo, claims), own_edit, blocklist_label, at=at)
     sets = {"replaced_at": record.at, "file_since": file_since(photo), **without_candidate}
     return [*privacy_changes(photo, claims, at=at), replace(run, sets={**run.sets, **sets})]

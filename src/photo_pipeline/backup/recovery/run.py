@@ -16,35 +16,35 @@ from photo_pipeline.backup.recovery.files import (
     replace_vectors,
 )
 from photo_pipeline.backup.recovery.jobs import halt_jobs
-from photo_pipeline.backup.recovery.missing_records import MissingTakedowns
+from photo_pipeline.backup.recovery.missing_records import MissingRecords
 from photo_pipeline.backup.recovery.owners import repeat_transfers
+from photo_pipeline.backup.recovery.records import RecordRecovery
 from photo_pipeline.backup.recovery.skipping import (
     Period,
     SkippedDeletions,
     brought_back,
     undoing_records,
 )
-from photo_pipeline.backup.recovery.takedowns import TakedownRecovery
 from photo_pipeline.domain.photo import Removal
 from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.errors import WrongStorageError
 from photo_pipeline.imaging.decode.pixel_limit import limit_pixels
-from photo_pipeline.reconcile.takedowns import BOOKMARK
+from photo_pipeline.reconcile.recovery_records import BOOKMARK
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.roles.storages import open_verified, storage_identity
 from photo_pipeline.runtime.settings import Settings
 from photo_pipeline.storage.identity.id_files import other_databases
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS
-from photo_pipeline.storage.identity.takedown_count import TakedownCount
+from photo_pipeline.storage.identity.recovery_record_count import RecoveryRecordCount
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords, MongoSubscriberUses
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
+from photo_pipeline.storage.mongo.recovery_records import MongoRecoverySources
 from photo_pipeline.storage.mongo.server_time import synchronize_clock
-from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
-from photo_pipeline.storage.operations.takedowns import record_takedowns
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records
 
 
 async def recover(
@@ -77,41 +77,41 @@ async def recover(
         other_dbs: list[str] = []  # other databases that use this storage
         if not yes:
             other_dbs = await other_databases(blobs, await MongoStorageRecords(database).find())
-        missing = MissingTakedowns(mongo_stores(database), blobs, shared=bool(other_dbs))
+        missing = MissingRecords(mongo_stores(database), blobs, shared=bool(other_dbs))
         skipped = SkippedDeletions(skip_deletions, skip_jobs)
         # To skip a deletion, add a later recovery record that restores the photo.
         undoing = await undoing_records(missing, skipped)
         if dry_run:
             assumed = {record.subject: record for record in undoing}
-            lines = await repeat_bans(missing, MongoTakedownSources(database), dry_run=True)
+            lines = await repeat_bans(missing, MongoRecoverySources(database), dry_run=True)
             lines += await describe_recovery(replace(missing, assumed=assumed), skipped)
             print("\n".join(lines))  # noqa: T201
             return 0
         halted_jobs = await halt_jobs(missing.stores.jobs, skipped)
         # Store the records, so that no later recovery repeats the skipped deletions.
-        await record_takedowns(undoing, blobs)
+        await write_recovery_records(undoing, blobs)
         photo_ids = brought_back(undoing)
         for photo_id in photo_ids:  # now, because a second recovery would not find them
             print(f"{photo_id}: brought back")  # noqa: T201
-        takedowns = await _takedown_recovery(settings, database, missing, plans)
+        recovery = await _record_recovery(settings, database, missing, plans)
         documents = DocumentRecovery(
-            takedowns=takedowns, usage=OwnerUsage(database), preset=preset, from_backup=from_backup
+            recovery=recovery, usage=OwnerUsage(database), preset=preset, from_backup=from_backup
         )
         return await _repair(
             database, documents, other_dbs, skipped=len(photo_ids), halted_jobs=halted_jobs
         )
 
 
-async def _takedown_recovery(
-    settings: Settings, database: Database, missing: MissingTakedowns, plans: Callable[[], Plans]
-) -> TakedownRecovery:
+async def _record_recovery(
+    settings: Settings, database: Database, missing: MissingRecords, plans: Callable[[], Plans]
+) -> RecordRecovery:
     archive_url = settings.archive.archive_url
     archive = await open_verified(archive_url, ARCHIVE, database) if archive_url else None
     # Even if no archive is configured now, the subscriber "archive" may have run earlier.
     archive_or_last_use = archive or await MongoSubscriberUses(database).last("archive")
-    return TakedownRecovery(
+    return RecordRecovery(
         missing=missing,
-        sources=MongoTakedownSources(database),
+        sources=MongoRecoverySources(database),
         stores=missing.stores,
         blobs=missing.blobs,
         archive=archive,
@@ -134,21 +134,21 @@ async def _repair(
     *other_dbs* names other databases that use this storage. *skipped* counts skipped deletions.
     The lines *halted_jobs* are printed last, because the operator must act on them.
     """
-    takedowns = documents.takedowns
-    photos = takedowns.stores.photos
-    blobs = takedowns.blobs
-    archive = takedowns.archive
+    recovery = documents.recovery
+    photos = recovery.stores.photos
+    blobs = recovery.blobs
+    archive = recovery.archive
     backed_up_at = await complete_until(database)
 
     # Note the recovery before any change, so that new events do not reuse the ids of lost events.
-    await takedowns.sources.note_recovery()
+    await recovery.sources.note_recovery()
     # The backup may have shares that were closed since, and photos in their former folders.
-    shares_closed = await takedowns.stores.shares.count()
-    await takedowns.stores.shares.remove_all()
-    transfers = 0 if other_dbs else await repeat_transfers(takedowns, documents.usage)
+    shares_closed = await recovery.stores.shares.count()
+    await recovery.stores.shares.remove_all()
+    transfers = 0 if other_dbs else await repeat_transfers(recovery, documents.usage)
     # Apply the records now, so that later steps recreate nothing that was taken down.
-    owners_erased = await takedowns.repeat_owner_erasures()
-    takedowns_repeated = await takedowns.repeat_all()
+    owners_erased = await recovery.repeat_owner_erasures()
+    records_repeated = await recovery.repeat_all()
     photos_removed = await remove_deleted_files(photos, blobs)
     # A storage from an older backup lacks recovery records. Make reconcile write them again.
     await MongoBookmark(database, BOOKMARK).reset()
@@ -160,10 +160,10 @@ async def _repair(
         )
 
     if not other_dbs:  # in a shared storage, unknown parts may belong to another database
-        await remove_lost_upload_parts(takedowns.sources, blobs)
+        await remove_lost_upload_parts(recovery.sources, blobs)
     replaced = await replace_files(photos, blobs, archive)
     without_vector = await replace_vectors(photos)
-    await takedowns.stores.search_progress.begin_generation()  # resynchronizes the search index
+    await recovery.stores.search_progress.begin_generation()  # resynchronizes the search index
 
     if other_dbs:
         unknown_ids = [photo_id async for photo_id, _ in unknown_photos(photos, blobs)]
@@ -172,19 +172,19 @@ async def _repair(
         recreated = await documents.create_all()
     archived: dict[str, str] = {}
     if archive and backed_up_at and not other_dbs:
-        archived = await only_in_archive(archive, takedowns.missing, since=backed_up_at)
+        archived = await only_in_archive(archive, recovery.missing, since=backed_up_at)
     # Repeat the bans only now, because the database knows some owners only from later uploads.
-    bans = await repeat_bans(takedowns.missing, takedowns.sources)
+    bans = await repeat_bans(recovery.missing, recovery.sources)
     # Recount usage: a dump reads collections one by one, so its counts may be inconsistent.
     await documents.usage.invalidate()
     # Note that the database has all recorded changes. Do this last: the roles then resume work.
-    await TakedownCount(blobs, database).catch_up()
+    await RecoveryRecordCount(blobs, database).catch_up()
 
     for photo in replaced.lost:
         where = "here and in the archive" if archive else "and PHOTO_ARCHIVE_URL is not set"
         note = "; the photo is in the trash" if photo.removal is Removal.RESTORABLE else ""
         print(f"{photo.id}: {photo.original} is missing {where}{note}", file=sys.stderr)  # noqa: T201
-    for photo_id, name in takedowns.unknown_presets.items():
+    for photo_id, name in recovery.unknown_presets.items():
         message = f"{photo_id}: held, because its preset {name!r} is unknown or has changed"
         print(message, file=sys.stderr)  # noqa: T201
     for photo_id, folder in archived.items():
@@ -194,10 +194,10 @@ async def _repair(
         "shares closed; create again those that you still need": shares_closed,
         "transfers repeated": transfers,
         "owner erasures reapplied": owners_erased,
-        "takedowns reapplied": takedowns_repeated,
-        "photos published": len(takedowns.published),
-        "photos made private": len(takedowns.made_private),
-        "photos held for review because their preset is unknown": len(takedowns.unknown_presets),
+        "takedowns reapplied": records_repeated,
+        "photos published": len(recovery.published),
+        "photos made private": len(recovery.made_private),
+        "photos held for review because their preset is unknown": len(recovery.unknown_presets),
         "deleted photos whose files were removed again": photos_removed,
         "originals copied from the archive": replaced.originals,
         "photos to reprocess because renditions were missing": replaced.runs,
@@ -214,6 +214,6 @@ async def _repair(
     nothing = "no change since the dump" if documents.from_backup else "nothing to recover"
     print("\n".join(lines or [nothing]))  # noqa: T201  # the result
     has_problems = (
-        replaced.lost or recreated.unreadable or recreated.left or takedowns.unknown_presets
+        replaced.lost or recreated.unreadable or recreated.left or recovery.unknown_presets
     )
     return 1 if has_problems else 0

@@ -6,12 +6,12 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import NamedTuple
 
-from photo_pipeline.backup.recovery.missing_records import MissingTakedowns
+from photo_pipeline.backup.recovery.missing_records import MissingRecords
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.rules.removal.deletion_claims import deletion_claims
-from photo_pipeline.domain.rules.removal.takedowns import (
-    Takedown,
-    TakedownKind,
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecord,
+    RecoveryRecordKind,
     claims_after,
     claims_of_deletion,
     claims_record,
@@ -28,7 +28,7 @@ from photo_pipeline.storage.blobs import SHARDS, Blobs
 from photo_pipeline.storage.inventory import PAGE, has_original
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.photos import find_photo
-from photo_pipeline.storage.takedown_files import list_takedowns, with_details
+from photo_pipeline.storage.recovery_record_files import list_recovery_records, with_details
 
 
 class Period(NamedTuple):
@@ -68,7 +68,9 @@ class SkippedDeletions:
         return begin <= at < end
 
 
-async def undoing_records(missing: MissingTakedowns, skipped: SkippedDeletions) -> list[Takedown]:
+async def undoing_records(
+    missing: MissingRecords, skipped: SkippedDeletions
+) -> list[RecoveryRecord]:
     """Return the records that undo the *skipped* deletions. No erasure is undone.
 
     A photo that somebody else has deleted too only loses the claims of the skipped jobs. Raises
@@ -92,9 +94,11 @@ async def undoing_records(missing: MissingTakedowns, skipped: SkippedDeletions) 
         if remaining.all and not is_in_period:
             if remaining.parties != claims.parties:
                 _warn(f"{photo_id}: stays deleted, because {_who(remaining)} deleted it too")
-                undoing.append(claims_record(photo_id, TakedownKind.DELETED_AGAIN, remaining))
+                undoing.append(claims_record(photo_id, RecoveryRecordKind.DELETED_AGAIN, remaining))
         elif await _is_restorable(photo_id, photo, missing.blobs):
-            undoing.append(Takedown(subject=photo_id, kind=TakedownKind.RESTORED, at=utc_now()))
+            undoing.append(
+                RecoveryRecord(subject=photo_id, kind=RecoveryRecordKind.RESTORED, at=utc_now())
+            )
         else:
             _warn(f"{photo_id}: stays deleted, because the backup does not have this photo")
     _refuse_reused_ids(skipped.job_ids, jobs)
@@ -113,9 +117,9 @@ def without_jobs(claims: Claims, job_ids: Collection[int]) -> Claims:
     return claims
 
 
-def brought_back(records: Iterable[Takedown]) -> list[str]:
+def brought_back(records: Iterable[RecoveryRecord]) -> list[str]:
     """Return the ids of the photos that the result of ``undoing_records`` restores."""
-    return [record.subject for record in records if record.kind is TakedownKind.RESTORED]
+    return [record.subject for record in records if record.kind is RecoveryRecordKind.RESTORED]
 
 
 def _who(claims: Claims) -> str:
@@ -123,18 +127,20 @@ def _who(claims: Claims) -> str:
     return " and ".join(names.get(party, f"job {party}") for party in claims.parties)
 
 
-async def _standing_deletions(blobs: Blobs) -> AsyncIterator[tuple[Takedown, list[Takedown]]]:
+async def _standing_deletions(
+    blobs: Blobs,
+) -> AsyncIterator[tuple[RecoveryRecord, list[RecoveryRecord]]]:
     """Yield each deletion that no restore or erasure has followed, with its photo's records."""
     for shard in SHARDS:
-        for history in (await list_takedowns(shard, blobs)).values():
+        for history in (await list_recovery_records(shard, blobs)).values():
             deletion = standing_deletion(history)
-            erasure = latest(history, TakedownKind.ERASED, TakedownKind.ERASED_BY_OWNER)
+            erasure = latest(history, RecoveryRecordKind.ERASED, RecoveryRecordKind.ERASED_BY_OWNER)
             if deletion and not erasure:
                 yield deletion, history
 
 
 async def _latest_claims(
-    deletion: Takedown, history: list[Takedown], photo: Photo | None, blobs: Blobs
+    deletion: RecoveryRecord, history: list[RecoveryRecord], photo: Photo | None, blobs: Blobs
 ) -> Claims:
     """Return who wants the photo of a *deletion* deleted."""
     claims = claims_of_deletion(await with_details(deletion, blobs))

@@ -11,13 +11,13 @@ from typing import Final
 from rich.console import Console
 from rich.progress import Progress, SpinnerColumn, TextColumn, TimeElapsedColumn
 
-from photo_pipeline.backup.recovery.missing_records import MissingTakedowns
+from photo_pipeline.backup.recovery.missing_records import MissingRecords
 from photo_pipeline.backup.verify.photo_check import PhotoCheck, check_sizes
 from photo_pipeline.backup.verify.report import PhotoFindings, VerificationReport, Violation
 from photo_pipeline.detectors.inference.classifier_files import OPEN_NSFW
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.rules.removal.takedowns import TakedownKind
+from photo_pipeline.domain.rules.removal.recovery_records import RecoveryRecordKind
 from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.pipeline.extensions import stage_names
@@ -73,8 +73,8 @@ async def verify(
         report = VerificationReport()
         other_dbs = await other_databases(blobs, await MongoStorageRecords(database).find())
         with _progress(report):
-            missing = MissingTakedowns(stores, blobs, shared=bool(other_dbs))
-            report.violations += await _check_takedowns(missing, photo_id)
+            missing = MissingRecords(stores, blobs, shared=bool(other_dbs))
+            report.violations += await _check_recovery_records(missing, photo_id)
             await check_all(photos, check, report, photo_id=photo_id, jobs=jobs)
             if photo_id is None:
                 # A recent file without a document may be an upload in progress. So count recent
@@ -118,7 +118,7 @@ def _is_lost_file(violation: Violation) -> bool:
     return is_damaged_original or violation.what == "missing_blob"
 
 
-async def _check_takedowns(missing: MissingTakedowns, photo_id: str | None) -> list[Violation]:
+async def _check_recovery_records(missing: MissingRecords, photo_id: str | None) -> list[Violation]:
     if photo_id is not None:
         records = await missing.of_photo(photo_id)
     else:
@@ -126,7 +126,7 @@ async def _check_takedowns(missing: MissingTakedowns, photo_id: str | None) -> l
     return [
         Violation(
             record.subject,
-            "owner" if record.kind is TakedownKind.OWNER_ERASED else "photo",
+            "owner" if record.kind is RecoveryRecordKind.OWNER_ERASED else "photo",
             TAKEDOWN,
             f"{record.kind} at {record.at:%F %T} UTC, but not in the database",
         )

@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 
 from photo_pipeline.domain.photo import Candidate, Photo
-from photo_pipeline.domain.rules.removal.takedowns import decision_time, takedowns_of
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time, recovery_records_of
 from photo_pipeline.domain.rules.runs import replacing
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import PreservedError, QuotaExceededError
@@ -30,7 +30,7 @@ from photo_pipeline.storage.operations.file_removal import (
     remove_deleted,
     remove_former_originals,
 )
-from photo_pipeline.storage.operations.takedowns import record_takedowns
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records
 from photo_pipeline.storage.sizes import remove_sizes
 
 HasArchive = Callable[[], Awaitable[bool]]
@@ -108,7 +108,7 @@ async def _complete_swap(
 ) -> None:
     """Update what is stored outside the status document: sizes, records and the vector."""
     await remove_sizes(photo.id, blobs, None)
-    await record_takedowns(takedowns_of(photo), blobs)
+    await write_recovery_records(recovery_records_of(photo), blobs)
     await blobs.write_all(edit_files(photo))
     results = Results(photo, vector=candidate.vector)
     await store_vector(results, recorder.photos.vectors)

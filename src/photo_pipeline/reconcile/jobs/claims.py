@@ -14,7 +14,7 @@ from photo_pipeline.domain.rules.removal.deletion_claims import (
     deletion_claims,
     deletion_claims_changes,
 )
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.rules.removal.trash import new_trash
 from photo_pipeline.domain.rules.runs.job import BAN, ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.values.claims import Claims

@@ -11,7 +11,7 @@ import structlog
 from photo_pipeline.domain.photo import Photo, Report
 from photo_pipeline.domain.rules import verdicts
 from photo_pipeline.domain.rules.changes import Change
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.rules.removal.trash import as_if_restored
 from photo_pipeline.domain.rules.review_changes import photo_judged
 from photo_pipeline.domain.rules.runs.job import ActivePhoto, PhotoResult, Rejection, StoredJob

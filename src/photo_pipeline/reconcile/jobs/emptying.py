@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 import structlog
 
 from photo_pipeline.domain.photo import Photo, Removal
-from photo_pipeline.domain.rules.removal.takedowns import emptying_of
+from photo_pipeline.domain.rules.removal.recovery_records import emptying_of
 from photo_pipeline.domain.rules.runs.job import (
     ActivePhoto,
     JobAction,
@@ -26,8 +26,8 @@ from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.operations.emptying import end_time_in_trash
 from photo_pipeline.storage.operations.file_removal import remove_deleted
 from photo_pipeline.storage.photos import find_photo
+from photo_pipeline.storage.recovery_record_files import write_recovery_record
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.storage.takedown_files import write_takedown
 
 log = structlog.get_logger()
 
@@ -98,6 +98,6 @@ class EmptyTrash:
     async def _record_emptying(self, preserved: Photo) -> None:
         """Write the record without a time limit, because ``reconcile`` never writes it later."""
         try:
-            await write_takedown(emptying_of(preserved), self.blobs)
+            await write_recovery_record(emptying_of(preserved), self.blobs)
         except StorageFullError as error:
             log.warning("takedown.not_recorded", error=str(error))

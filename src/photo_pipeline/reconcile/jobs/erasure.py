@@ -15,7 +15,11 @@ from typing import Final
 import structlog
 
 from photo_pipeline.domain.photo import Erasure, ErasureScope, Photo
-from photo_pipeline.domain.rules.removal.takedowns import Takedown, TakedownKind, removal_of
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecord,
+    RecoveryRecordKind,
+    removal_of,
+)
 from photo_pipeline.domain.rules.runs.job import ActivePhoto, PhotoResult, Result, StoredJob
 from photo_pipeline.domain.values.owners import owner_hash
 from photo_pipeline.pipeline.broker.publisher import Publisher
@@ -28,7 +32,7 @@ from photo_pipeline.storage.operations.file_removal import (
     may_remove_files,
     remove_deleted,
 )
-from photo_pipeline.storage.operations.takedowns import record_takedowns
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records
 from photo_pipeline.storage.photos import find_photo, mark_deleted
 from photo_pipeline.storage.stores import Stores
 
@@ -64,8 +68,10 @@ class Erase:
             return SKIPPED
         if _was_transferred(photo, job):
             # The photo has changed hands. Record that its former owner's erasure has spared it.
-            spared = Takedown(subject=photo.id, kind=TakedownKind.SPARED, at=job.created_at)
-            await record_takedowns([spared], self.blobs)
+            spared = RecoveryRecord(
+                subject=photo.id, kind=RecoveryRecordKind.SPARED, at=job.created_at
+            )
+            await write_recovery_records([spared], self.blobs)
             return SKIPPED
         if job.by_owner and photo.fully_erased:
             return DONE
@@ -86,7 +92,7 @@ class Erase:
                 return None  # wait for the ``archive`` role to erase its copies
             error = error or NO_ARCHIVE_ROLE
         stores = self.stores
-        await record_takedowns([removal_of(photo)], self.blobs)
+        await write_recovery_records([removal_of(photo)], self.blobs)
         await erase_dead_letters(
             photo, stores.dead_letters, stores.erasures, self.remove_dead_messages
         )
@@ -104,7 +110,7 @@ class Erase:
         if not is_deferred:
             return False
         photo = await stores.photos.get(tombstone.id)
-        await record_takedowns([removal_of(photo)], self.blobs)
+        await write_recovery_records([removal_of(photo)], self.blobs)
         if photo.owed_since:
             await self._outbox.publish(photo)
         log.info("erasure.deferred", photo_id=photo.id, job=job.id)

@@ -31,8 +31,8 @@ from photo_pipeline.storage.identity.generation import Generations
 from photo_pipeline.storage.identity.heartbeat import Heartbeat
 from photo_pipeline.storage.identity.id_files import id_file_content, key_of, lacks_database_name
 from photo_pipeline.storage.identity.purpose import Purpose
+from photo_pipeline.storage.identity.recovery_record_count import RecoveryRecordCount
 from photo_pipeline.storage.identity.restore_marker import RestoreMarker, UnfinishedRestore
-from photo_pipeline.storage.identity.takedown_count import TakedownCount
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords, StorageRecord
 from photo_pipeline.storage.photos import Photos, Selection
 
@@ -107,7 +107,7 @@ class StorageIdentity:
     database: str = ""
     # Only the photo storage has these four, because a restore leaves the archive alone.
     generations: Generations | None = None
-    takedowns: TakedownCount | None = None
+    record_count: RecoveryRecordCount | None = None
     restore_marker: RestoreMarker | None = None
     heartbeat: Heartbeat | None = None
     _new_id: str = field(default_factory=lambda: uuid4().hex)
@@ -330,7 +330,7 @@ class StorageIdentity:
 
     async def find_restore(self) -> Mismatch | None:
         """Return RESTORED if this storage has recovery records that are newer than the database."""
-        return RESTORED if self.takedowns and await self.takedowns.is_behind() else None
+        return RESTORED if self.record_count and await self.record_count.is_behind() else None
 
     async def accept(self) -> None:
         """Make this the right storage, even if it has none of the photos."""

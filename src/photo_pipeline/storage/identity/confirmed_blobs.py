@@ -8,7 +8,15 @@ from typing import BinaryIO, Final
 
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, StorageFullError
 from photo_pipeline.runtime.settings import MIB
-from photo_pipeline.storage.blobs import ORIGINALS, TAKEDOWNS, Blobs, Fetched, T, Upload, Written
+from photo_pipeline.storage.blobs import (
+    ORIGINALS,
+    RECOVERY_RECORDS,
+    Blobs,
+    Fetched,
+    T,
+    Upload,
+    Written,
+)
 from photo_pipeline.storage.identity.comparison import StorageIdentity
 
 ROOM_BYTES: Final = 64 * MIB
@@ -112,8 +120,10 @@ class ConfirmedBlobs:
 
     async def write(self, key: str, data: bytes) -> None:
         async with self._writing():
-            if key.startswith(f"{TAKEDOWNS}/") and self._identity.takedowns:
-                await self._identity.takedowns.increment()  # first, so that no record is uncounted
+            if key.startswith(f"{RECOVERY_RECORDS}/") and self._identity.record_count:
+                await (
+                    self._identity.record_count.increment()
+                )  # first, so that no record is uncounted
             await self._blobs.write(key, data)
 
     async def write_all(self, blobs: Mapping[str, bytes]) -> None:

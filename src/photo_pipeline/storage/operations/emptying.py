@@ -1,7 +1,7 @@
 """End the time of a photo in the trash, for a job or because that time is up."""
 
 from photo_pipeline.domain.photo import ErasureScope, Photo, utc_now
-from photo_pipeline.domain.rules.removal.takedowns import emptying_of
+from photo_pipeline.domain.rules.removal.recovery_records import emptying_of
 from photo_pipeline.domain.values.actor import Actor
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.operations.erasing import erase_one_photo

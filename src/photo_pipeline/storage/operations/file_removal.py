@@ -7,14 +7,14 @@ the trash nor the archive needs it, and no moderator preserves it.
 import structlog
 
 from photo_pipeline.domain.photo import WITH_FILES, Photo, Removal
-from photo_pipeline.domain.rules.removal.takedowns import Takedown
+from photo_pipeline.domain.rules.removal.recovery_records import RecoveryRecord
 from photo_pipeline.domain.rules.removal.trash import undeleted
 from photo_pipeline.errors import StorageFullError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
 from photo_pipeline.storage.identity.confirmed_blobs import require_not_taken_over
 from photo_pipeline.storage.inventory import recorded_files
 from photo_pipeline.storage.photos import Photos
-from photo_pipeline.storage.takedown_files import write_takedown
+from photo_pipeline.storage.recovery_record_files import write_recovery_record
 from photo_pipeline.storage.upload_records import upload_record_key
 
 log = structlog.get_logger()
@@ -48,7 +48,7 @@ async def remove_deleted(photo: Photo, photos: Photos, blobs: Blobs) -> str | No
 
 
 async def empty_trash(
-    tombstone: Photo, photos: Photos, blobs: Blobs, record: Takedown | None = None
+    tombstone: Photo, photos: Photos, blobs: Blobs, record: RecoveryRecord | None = None
 ) -> str | None:
     """Remove the texts and files of a photo in the trash, unless it is restored or preserved.
 
@@ -65,7 +65,7 @@ async def empty_trash(
     why_kept = await _remove_all(tombstone, photos, blobs)
     if record:
         try:
-            await write_takedown(record, blobs)
+            await write_recovery_record(record, blobs)
         except StorageFullError as error:
             log.warning("takedown.not_recorded", error=str(error))
             return why_kept

@@ -2,7 +2,7 @@
 
 from photo_pipeline.domain.photo import Photo, Report
 from photo_pipeline.domain.rules.changes import Change
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.rules.reports import (
     MAX_HOLDS_EVER,
     MAX_LISTED,

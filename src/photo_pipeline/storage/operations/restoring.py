@@ -2,7 +2,7 @@
 
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.changes import Change
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.rules.removal.trash import photo_restored, require_restorable, undeleted
 from photo_pipeline.domain.values.actor import Actor
 from photo_pipeline.domain.values.status import PhotoStatus

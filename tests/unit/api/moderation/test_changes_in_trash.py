@@ -5,7 +5,10 @@ import re
 import pytest
 
 from photo_pipeline.domain.messages.dead_letters.replay import deletion_message_ids
-from photo_pipeline.domain.rules.removal.takedowns import TakedownKind, takedowns_of
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecordKind,
+    recovery_records_of,
+)
 from photo_pipeline.domain.values.status import EventType
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import make_photo
@@ -58,8 +61,8 @@ async def test_restriction_is_recorded_after_the_deletion(site: FakeSite, restri
     await RESTRICTIONS[restriction](site)
 
     photo = await site.world.photos.get(site.photo.id)
-    times = {record.kind: record.at for record in takedowns_of(photo)}
-    assert times[TakedownKind.DELETED] == deleted_at < times[TakedownKind.RESTRICTED]
+    times = {record.kind: record.at for record in recovery_records_of(photo)}
+    assert times[RecoveryRecordKind.DELETED] == deleted_at < times[RecoveryRecordKind.RESTRICTED]
     assert photo.owed_since is None
 
 

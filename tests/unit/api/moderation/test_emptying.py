@@ -11,7 +11,7 @@ import pytest
 from photo_pipeline.domain.photo import CLOSED, ErasureScope, Photo, Removal, utc_now
 from photo_pipeline.domain.values.actor import Actor
 from photo_pipeline.errors import BlobUnavailableError, StorageFullError
-from photo_pipeline.storage.operations import emptying, takedowns
+from photo_pipeline.storage.operations import emptying, recovery_records
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.waiting import until
 
@@ -139,7 +139,7 @@ async def test_preserved_photo_gets_its_record_from_a_slow_storage(
         await write(key, data)
 
     monkeypatch.setattr(site.world.blobs, "write", write_slowly)
-    monkeypatch.setattr(takedowns, "MAX_WAIT_S", 0)
+    monkeypatch.setattr(recovery_records, "MAX_WAIT_S", 0)
 
     assert (await site.run_job("empty_trash", {}))["preserved"] == 1
     assert has_record(site)

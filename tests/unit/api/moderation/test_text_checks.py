@@ -8,7 +8,11 @@ import pytest
 from photo_pipeline.backup.recovery.repeating import repeated_restriction
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.rules.changes import metadata_read
-from photo_pipeline.domain.rules.removal.takedowns import TakedownKind, latest, takedowns_of
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecordKind,
+    latest,
+    recovery_records_of,
+)
 from support.pipeline import FUSED
 from support.text_site import (  # noqa: F401
     CHECKS,
@@ -131,7 +135,7 @@ async def test_hold_is_a_takedown_that_recover_repeats(site: TextSite) -> None:
     stored = await site.world.photos.database["photos"].find_one()
     assert stored["purge"]["waiting"]
     assert any(".restricted." in key for key in site.world.blobs.data)
-    record = latest(takedowns_of(await site.photo()), TakedownKind.RESTRICTED)
+    record = latest(recovery_records_of(await site.photo()), RecoveryRecordKind.RESTRICTED)
     (repeated,) = repeated_restriction(in_backup, record, None, None)
     assert repeated.sets["moderation"]["verdict"] == "review"
 

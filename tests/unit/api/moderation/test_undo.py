@@ -10,7 +10,7 @@ from photo_pipeline.domain.rules.removal.erasure import erased_photo
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pictures import save
-from support.recovery import takedown_recovery
+from support.recovery import record_recovery
 
 pytestmark = pytest.mark.mongodb
 
@@ -76,7 +76,7 @@ def forget_replaced_verdicts(site: FakeSite) -> None:
 
 async def recover(site: FakeSite, backup) -> None:
     await site.world.photos.become(backup)
-    recovery = takedown_recovery(site.services)
+    recovery = record_recovery(site.services)
     await recovery.repeat(await recovery.missing.of_photo(site.photo.id))
 
 

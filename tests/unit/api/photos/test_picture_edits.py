@@ -28,7 +28,7 @@ from support.api import Client, api_over
 from support.certificates import make_certificate
 from support.pictures import gaussian_noise, save
 from support.pipeline import World, make_photo
-from support.recovery import recreate_documents, takedown_recovery
+from support.recovery import record_recovery, recreate_documents
 
 pytestmark = pytest.mark.slow
 
@@ -331,7 +331,7 @@ async def test_recover_keeps_an_edit_that_the_database_has_lost(start):
     assert _urls(await service.status()) == _urls(edited)
 
     await world.photos.remove(photo.id)
-    await recreate_documents(takedown_recovery(service.client.app[SERVICES]), from_backup=True)
+    await recreate_documents(record_recovery(service.client.app[SERVICES]), from_backup=True)
     created = await world.photos.get(photo.id)
     assert (created.edit.crop, created.width) == ((0, 0, 0.5, 1), 120)
 

@@ -4,10 +4,14 @@ from datetime import timedelta
 
 import pytest
 
-from photo_pipeline.domain.rules.removal.takedowns import Takedown, TakedownKind, latest
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecord,
+    RecoveryRecordKind,
+    latest,
+)
 from photo_pipeline.storage.blobs import shard_of
 from photo_pipeline.storage.photos import mark_deleted
-from photo_pipeline.storage.takedown_files import list_takedowns, with_details
+from photo_pipeline.storage.recovery_record_files import list_recovery_records, with_details
 from support.fakes.site import WITHOUT_TRASH, FakeSite, fake_site  # noqa: F401
 
 pytestmark = pytest.mark.mongodb
@@ -31,9 +35,9 @@ async def listed(site: FakeSite, term: dict[str, str]) -> list[str]:
     return [item["id"] for item in (await site.json("GET", "/photos", params=term))["items"]]
 
 
-async def record(site: FakeSite, kind: TakedownKind) -> Takedown | None:
+async def record(site: FakeSite, kind: RecoveryRecordKind) -> RecoveryRecord | None:
     blobs = site.world.blobs
-    records = await list_takedowns(shard_of(site.photo.id), blobs)
+    records = await list_recovery_records(shard_of(site.photo.id), blobs)
     found = latest(records[site.photo.id], kind)
     return found and await with_details(found, blobs)
 
@@ -115,13 +119,13 @@ async def test_change_in_the_trash_keeps_the_job(site: FakeSite) -> None:
 @pytest.mark.parametrize("site", [WITHOUT_TRASH], indirect=True)
 async def test_repetition_of_a_final_deletion_is_recorded(site: FakeSite) -> None:
     term = await delete_by_job(site)
-    deletion = await record(site, TakedownKind.DELETED)
+    deletion = await record(site, RecoveryRecordKind.DELETED)
     assert str(deletion.details.job.id) == term["deleted_by_job"]
-    assert await record(site, TakedownKind.DELETED_AGAIN) is None
+    assert await record(site, RecoveryRecordKind.DELETED_AGAIN) is None
 
     await site.delete(site.owner)
-    assert await record(site, TakedownKind.DELETED) == deletion
-    assert (await record(site, TakedownKind.DELETED_AGAIN)).at > deletion.at
+    assert await record(site, RecoveryRecordKind.DELETED) == deletion
+    assert (await record(site, RecoveryRecordKind.DELETED_AGAIN)).at > deletion.at
 
 
 async def test_token_cannot_ask_for_a_job(site: FakeSite) -> None:

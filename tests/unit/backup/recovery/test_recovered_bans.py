@@ -7,11 +7,11 @@ from unittest.mock import AsyncMock
 import pytest
 
 from photo_pipeline.backup.recovery.bans import repeat_bans
-from photo_pipeline.backup.recovery.missing_records import MissingTakedowns
+from photo_pipeline.backup.recovery.missing_records import MissingRecords
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.owners import owner_hash
 from photo_pipeline.errors import StorageFullError
-from photo_pipeline.storage.operations import takedowns
+from photo_pipeline.storage.operations import recovery_records
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 
 pytestmark = pytest.mark.mongodb
@@ -24,7 +24,7 @@ BANNED = "owner 'bob': banned again, with max_per_day 0"
 def erasures(site: FakeSite, monkeypatch: pytest.MonkeyPatch):
     """Give each record its own time, and return the store of erasures, which has none."""
     times = (utc_now() + timedelta(seconds=n) for n in count())
-    monkeypatch.setattr(takedowns, "utc_now", lambda: next(times))
+    monkeypatch.setattr(recovery_records, "utc_now", lambda: next(times))
     store = site.services.all_stores.erasures
     store.storage_id = AsyncMock(return_value="own")
     store.remembered_owner = AsyncMock(return_value=None)
@@ -44,7 +44,7 @@ async def restore(site: FakeSite, limit=None, *, known="bob", shared=False, **op
     await stores.owners.put(known, {"max_per_day": limit})
     sources = AsyncMock()
     sources.owners_by_hash.return_value = {owner_hash(known): known}
-    missing = MissingTakedowns(stores, site.world.blobs, shared=shared)
+    missing = MissingRecords(stores, site.world.blobs, shared=shared)
     lines = await repeat_bans(missing, sources, **options)
     return await stores.owners.max_per_day("bob"), lines
 

@@ -4,13 +4,13 @@ import pytest
 from PIL import Image
 
 from photo_pipeline.backup.recovery.files import replace_files
-from photo_pipeline.domain.rules.removal.takedowns import takedowns_of
-from photo_pipeline.storage.blobs import TAKEDOWNS
-from photo_pipeline.storage.operations.takedowns import record_takedowns
+from photo_pipeline.domain.rules.removal.recovery_records import recovery_records_of
+from photo_pipeline.storage.blobs import RECOVERY_RECORDS
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records
 from photo_pipeline.storage.upload_records import write_upload_record
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pictures import save
-from support.recovery import recreate_documents, takedown_recovery
+from support.recovery import record_recovery, recreate_documents
 
 pytestmark = pytest.mark.mongodb
 
@@ -27,8 +27,8 @@ async def crop_and_cover(site: FakeSite) -> None:
 
 
 async def keep_only_records_of(site: FakeSite, photo) -> None:
-    await site.world.blobs.delete_under(TAKEDOWNS)
-    await record_takedowns(takedowns_of(photo), site.world.blobs)
+    await site.world.blobs.delete_under(RECOVERY_RECORDS)
+    await write_recovery_records(recovery_records_of(photo), site.world.blobs)
 
 
 async def assert_only_an_approval_releases(site: FakeSite) -> None:
@@ -53,7 +53,7 @@ async def test_recreated_document_remembers_the_lost_cover(site: FakeSite, is_re
     await write_upload_record(covered.model_copy(update={"owner": None}), site.world.blobs)
     await photos.remove(site.photo.id)
 
-    recovery = takedown_recovery(site.services)
+    recovery = record_recovery(site.services)
     await recreate_documents(recovery, from_backup=True)
 
     await assert_only_an_approval_releases(site)

@@ -10,19 +10,19 @@ import aiohttp
 import pytest
 
 from photo_pipeline.backup.recovery.owners import repeat_transfers
+from photo_pipeline.backup.recovery.records import RecordRecovery
 from photo_pipeline.backup.recovery.repeating import becomes_public
-from photo_pipeline.backup.recovery.takedowns import TakedownRecovery
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.rules.changes import stage_done
 from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.domain.rules.removal.blocklist import BlocklistEntry
 from photo_pipeline.domain.rules.removal.erasure import NO_FILE
-from photo_pipeline.domain.rules.removal.takedowns import (
-    Takedown,
-    TakedownDetails,
-    TakedownKind,
-    takedowns_of,
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecord,
+    RecoveryRecordDetails,
+    RecoveryRecordKind,
+    recovery_records_of,
 )
 from photo_pipeline.domain.rules.runs.new_photo import new_photo
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
@@ -32,7 +32,7 @@ from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import replacement_key
 from photo_pipeline.storage.operations.file_removal import needed_keys
-from photo_pipeline.storage.operations.takedowns import record_takedowns
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records
 from photo_pipeline.storage.upload_records import (
     UploadRecord,
     read_upload_record,
@@ -43,7 +43,7 @@ from photo_pipeline.storage.upload_records import (
 from released.pictures import turned_files
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import STAGES, make_photo
-from support.recovery import recreate_documents, takedown_recovery
+from support.recovery import record_recovery, recreate_documents
 from support.stored_photos import small_photo
 
 pytestmark = pytest.mark.mongodb
@@ -62,42 +62,42 @@ class Backup:
     """The storage of a site, and a database that lacks its latest changes."""
 
     site: FakeSite
-    takedowns: TakedownRecovery
+    recovery: RecordRecovery
     seconds: int = 0
 
     async def later_upload(self, preset, *, recorded: bool = True, private: bool = False) -> Photo:
         photo = make_photo(owner="ada", preset=preset, private=private)
-        await self.takedowns.blobs.write(photo.original, PICTURE)
+        await self.recovery.blobs.write(photo.original, PICTURE)
         if recorded:
-            await write_upload_record(photo, self.takedowns.blobs)
+            await write_upload_record(photo, self.recovery.blobs)
         return photo
 
     async def recreate(self, photo: Photo, preset=None, *, from_backup=False) -> Photo | None:
-        await recreate_documents(self.takedowns, preset, from_backup=from_backup)
-        found = await self.takedowns.stores.photos.get_all([photo.id])
+        await recreate_documents(self.recovery, preset, from_backup=from_backup)
+        found = await self.recovery.stores.photos.get_all([photo.id])
         return found[0] if found else None
 
-    async def record(self, kind: TakedownKind, **details) -> None:
+    async def record(self, kind: RecoveryRecordKind, **details) -> None:
         """Record a change of the site's photo, later than all earlier ones and before now."""
         self.seconds += 1
         at = utc_now() - timedelta(seconds=100 - self.seconds)
-        details = TakedownDetails(**details)
-        record = Takedown(subject=self.site.photo.id, kind=kind, at=at, details=details)
-        await record_takedowns([record], self.takedowns.blobs)
+        details = RecoveryRecordDetails(**details)
+        record = RecoveryRecord(subject=self.site.photo.id, kind=kind, at=at, details=details)
+        await write_recovery_records([record], self.recovery.blobs)
 
     async def replace(self, *, lost: bool) -> str:
         key = replacement_key(self.site.photo.id, "new.jpg", "jpeg")
         if not lost:
-            await self.takedowns.blobs.write(key, PICTURE)
-        await self.record(TakedownKind.REPLACED, subfolder=key.split("/")[-2])
+            await self.recovery.blobs.write(key, PICTURE)
+        await self.record(RecoveryRecordKind.REPLACED, subfolder=key.split("/")[-2])
         return key
 
     async def repeat(self) -> Photo:
         """Return the site's photo after a recovery, which must leave nothing to repeat."""
-        missing = self.takedowns.missing
-        await self.takedowns.repeat(await missing.of_photos())
+        missing = self.recovery.missing
+        await self.recovery.repeat(await missing.of_photos())
         assert await missing.of_photos() == []
-        return await self.takedowns.stores.photos.get(self.site.photo.id)
+        return await self.recovery.stores.photos.get(self.site.photo.id)
 
 
 @pytest.fixture
@@ -105,7 +105,7 @@ def backup(site: FakeSite, monkeypatch: pytest.MonkeyPatch) -> Backup:
     monkeypatch.setattr(inventory, "MIN_AGE", -timedelta(minutes=1))
     erasures = site.services.all_stores.erasures
     monkeypatch.setattr(erasures, "remembered_owner", AsyncMock(return_value=None), raising=False)
-    return Backup(site, replace(takedown_recovery(site.services), plans=lambda: PLANS))
+    return Backup(site, replace(record_recovery(site.services), plans=lambda: PLANS))
 
 
 @pytest.mark.parametrize(
@@ -138,7 +138,7 @@ BY_DECODER_VERSION = pytest.mark.parametrize(
 
 @BY_DECODER_VERSION
 async def test_upload_keeps_its_decoder_version(backup: Backup, version, size) -> None:
-    blobs = backup.takedowns.blobs
+    blobs = backup.recovery.blobs
     upload = make_photo(preset=PLANS.presets.named("default"), decoder_version=version)
     await blobs.write(upload.original, turned_files()["damaged_exif.jpg"])
     await write_upload_record(upload, blobs)
@@ -156,11 +156,11 @@ async def test_upload_keeps_its_decoder_version(backup: Backup, version, size) -
 async def test_replacement_keeps_its_decoder_version(backup: Backup, version, size) -> None:
     photo = backup.site.photo
     key = replacement_key(photo.id, "new.jpg", "jpeg")
-    await backup.takedowns.blobs.write(key, turned_files()["damaged_exif.jpg"])
+    await backup.recovery.blobs.write(key, turned_files()["damaged_exif.jpg"])
     new_file = {"original": key, "decoder_version": version, "replaced_at": utc_now()}
-    records = takedowns_of(photo.model_copy(update=new_file))
-    (replaced,) = (each for each in records if each.kind is TakedownKind.REPLACED)
-    await backup.record(TakedownKind.REPLACED, **vars(replaced.details))
+    records = recovery_records_of(photo.model_copy(update=new_file))
+    (replaced,) = (each for each in records if each.kind is RecoveryRecordKind.REPLACED)
+    await backup.record(RecoveryRecordKind.REPLACED, **vars(replaced.details))
 
     photo = await backup.repeat()
 
@@ -188,26 +188,30 @@ async def test_private_upload_stays_private_without_its_recovery_record(
 async def test_private_upload_that_was_published_stays_public(backup: Backup) -> None:
     preset = PLANS.presets.named("default")
     upload = await backup.later_upload(preset, private=True)
-    details = TakedownDetails(private=False, preset=preset.name, preset_version=preset.version)
+    details = RecoveryRecordDetails(
+        private=False, preset=preset.name, preset_version=preset.version
+    )
     at = utc_now() + timedelta(seconds=1)
-    record = Takedown(subject=upload.id, kind=TakedownKind.RESTRICTED, at=at, details=details)
-    await record_takedowns([record], backup.takedowns.blobs)
+    record = RecoveryRecord(
+        subject=upload.id, kind=RecoveryRecordKind.RESTRICTED, at=at, details=details
+    )
+    await write_recovery_records([record], backup.recovery.blobs)
 
     assert becomes_public(await backup.recreate(upload))
 
 
 async def test_erased_owner_does_not_return(backup: Backup) -> None:
     upload = await backup.later_upload(PLANS.presets.named("default"))
-    backup.takedowns.stores.erasures.remembered_owner.return_value = utc_now() + timedelta(1)
+    backup.recovery.stores.erasures.remembered_owner.return_value = utc_now() + timedelta(1)
 
     assert (await backup.recreate(upload)).owner is None
-    assert (await read_upload_record(upload.id, backup.takedowns.blobs)).owner is None
+    assert (await read_upload_record(upload.id, backup.recovery.blobs)).owner is None
 
 
 async def test_blocked_upload_stays_blocked(backup: Backup) -> None:
     first = await backup.recreate(await backup.later_upload(PLANS.presets.named("default")))
     entry = BlocklistEntry(id="entry", label="spam", sha256=first.sha256, at=utc_now())
-    await backup.takedowns.stores.blocklist.put([entry])
+    await backup.recovery.stores.blocklist.put([entry])
 
     second = await backup.recreate(await backup.later_upload(PLANS.presets.named("default")))
 
@@ -231,29 +235,29 @@ async def test_queued_upload_and_transfer_are_recorded(site: FakeSite) -> None:
 
 @pytest.mark.parametrize(("age_s", "owner"), [(-1, "bob"), (60, "ada")])
 async def test_later_of_record_and_document_names_the_owner(backup: Backup, age_s, owner) -> None:
-    photo_id, blobs = backup.site.photo.id, backup.takedowns.blobs
+    photo_id, blobs = backup.site.photo.id, backup.recovery.blobs
     at = utc_now() - timedelta(seconds=age_s)
     record = UploadRecord(owner="bob", preset="default", preset_version="1", at=at)
     await blobs.write(upload_record_key(photo_id), record.model_dump_json().encode())
 
-    await repeat_transfers(backup.takedowns, AsyncMock())
+    await repeat_transfers(backup.recovery, AsyncMock())
 
-    assert (await backup.takedowns.stores.photos.get(photo_id)).owner == owner
+    assert (await backup.recovery.stores.photos.get(photo_id)).owner == owner
     assert (await read_upload_record(photo_id, blobs)).owner == owner
 
 
 async def test_photo_with_a_lost_replacement_keeps_its_file_in_private(backup: Backup) -> None:
     earlier = backup.site.photo
-    await backup.record(TakedownKind.EDITED, edit=LEFT)
+    await backup.record(RecoveryRecordKind.EDITED, edit=LEFT)
     await backup.replace(lost=True)
-    await backup.record(TakedownKind.EDITED, edit=RIGHT)
+    await backup.record(RecoveryRecordKind.EDITED, edit=RIGHT)
     version = earlier.preset.version
-    await backup.record(TakedownKind.RESTRICTED, preset_version=version, private=False)
+    await backup.record(RecoveryRecordKind.RESTRICTED, preset_version=version, private=False)
 
     photo = await backup.repeat()
 
     assert (photo.original, photo.edit, photo.private) == (earlier.original, LEFT, True)
-    assert backup.takedowns.made_private == {photo.id}
+    assert backup.recovery.made_private == {photo.id}
 
 
 async def test_photo_keeps_its_latest_stored_file(backup: Backup) -> None:
@@ -266,16 +270,16 @@ async def test_photo_keeps_its_latest_stored_file(backup: Backup) -> None:
 
 
 async def test_approval_of_a_lost_file_does_not_release_the_rejected_one(backup: Backup) -> None:
-    await backup.record(TakedownKind.REJECTED)
+    await backup.record(RecoveryRecordKind.REJECTED)
     await backup.replace(lost=True)
-    await backup.record(TakedownKind.APPROVED)
+    await backup.record(RecoveryRecordKind.APPROVED)
 
     assert (await backup.repeat()).moderation.verdict is Verdict.REJECTED
 
 
 async def test_lost_replacement_is_private_when_it_leaves_the_trash(backup: Backup) -> None:
     await backup.replace(lost=True)
-    await backup.record(TakedownKind.DELETED, restorable_until=utc_now() + timedelta(hours=1))
+    await backup.record(RecoveryRecordKind.DELETED, restorable_until=utc_now() + timedelta(hours=1))
 
     assert (await backup.repeat()).status is PhotoStatus.DELETED
     assert await backup.site.restore(backup.site.operator) == 202
@@ -289,7 +293,7 @@ def texts_after_run(photo: Photo) -> dict[str, str]:
 async def lose_document(backup: Backup, photo_id: str) -> Photo:
     """Return the photo that ``recover`` makes from its files."""
     await backup.site.services.background.drain(60)
-    photos = backup.takedowns.stores.photos
+    photos = backup.recovery.stores.photos
     photo = await photos.get(photo_id)
     await photos.remove(photo_id)
     return await backup.recreate(photo)
@@ -303,7 +307,7 @@ async def test_creator_that_a_token_has_replaced_stays_hidden(backup: Backup, fi
     photo = await lose_document(backup, accepted["id"])
 
     assert texts_after_run(photo).keys() == IN_FILE.keys() - {"creator"}
-    assert b"user17" not in await backup.takedowns.blobs.read(upload_record_key(photo.id))
+    assert b"user17" not in await backup.recovery.blobs.read(upload_record_key(photo.id))
 
 
 @pytest.mark.parametrize(
@@ -338,7 +342,7 @@ async def test_lost_sidecar_removes_no_ai_label(backup: Backup) -> None:
 async def test_record_without_names_hides_the_creator_of_an_owner(backup: Backup, owner) -> None:
     upload = await backup.later_upload(CHANGED)
     record = {"owner": owner, "preset": "default", "preset_version": "1", "at": str(utc_now())}
-    await backup.takedowns.blobs.write(upload_record_key(upload.id), json.dumps(record).encode())
+    await backup.recovery.blobs.write(upload_record_key(upload.id), json.dumps(record).encode())
 
     assert ("creator" in texts_after_run(await backup.recreate(upload))) is (owner is None)
 
@@ -367,7 +371,7 @@ async def test_repeated_change_reveals_no_overridden_text(backup: Backup, change
     else:
         backup.seconds = 101  # after the hiding
         version = site.photo.preset.version
-        await backup.record(TakedownKind.RESTRICTED, preset_version=version, private=False)
+        await backup.record(RecoveryRecordKind.RESTRICTED, preset_version=version, private=False)
 
     texts = texts_after_run(await backup.repeat())
 
@@ -408,7 +412,7 @@ async def test_hold_of_a_first_run_is_repeated(backup: Backup, band, is_held, ca
         at=utc_now(),
     )
     judged = Photo(**vars(upload) | detected.all_sets(upload))
-    await record_takedowns(takedowns_of(judged), backup.takedowns.blobs)
+    await write_recovery_records(recovery_records_of(judged), backup.recovery.blobs)
 
     assert (await backup.recreate(upload)).held is is_held
     assert capsys.readouterr().out.count(f"{upload.id}: held, because") == is_held
@@ -418,6 +422,6 @@ async def test_blocked_upload_stays_held_without_its_blocklist_entry(backup: Bac
     upload = await backup.later_upload(PLANS.presets.named("default"))
     plan = {"preset": upload.preset, "pipeline": upload.pipeline, "trace": upload.trace}
     blocked = new_photo(id=upload.id, **NO_FILE, **plan, blocklist_label="imported")
-    await record_takedowns(takedowns_of(blocked), backup.takedowns.blobs)
+    await write_recovery_records(recovery_records_of(blocked), backup.recovery.blobs)
 
     assert (await backup.recreate(upload)).moderation.verdict is Verdict.BLOCKED

@@ -3,9 +3,9 @@
 import pytest
 
 from photo_pipeline.backup.recovery.jobs import halt_jobs
-from photo_pipeline.backup.recovery.missing_records import MissingTakedowns
+from photo_pipeline.backup.recovery.missing_records import MissingRecords
 from photo_pipeline.backup.recovery.skipping import SkippedDeletions, brought_back, undoing_records
-from photo_pipeline.domain.rules.removal.takedowns import TakedownKind
+from photo_pipeline.domain.rules.removal.recovery_records import RecoveryRecordKind
 from photo_pipeline.domain.rules.runs.job import ActivePhoto
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 
@@ -22,7 +22,7 @@ OTHER_DELETIONS = {
 
 
 async def skip(site: FakeSite, *job_ids: str):
-    missing = MissingTakedowns(site.services.all_stores, site.world.blobs, shared=False)
+    missing = MissingRecords(site.services.all_stores, site.world.blobs, shared=False)
     return await undoing_records(missing, SkippedDeletions(job_ids=list(map(int, job_ids))))
 
 
@@ -33,7 +33,7 @@ async def test_skipped_job_leaves_what_somebody_else_has_deleted(site: FakeSite,
 
     (record,) = await skip(site, job["id"])
 
-    assert record.kind is TakedownKind.DELETED_AGAIN
+    assert record.kind is RecoveryRecordKind.DELETED_AGAIN
     assert job["id"] not in record.details.claims.parties
 
 

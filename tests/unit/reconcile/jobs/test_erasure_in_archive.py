@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.rules.removal.takedowns import Takedown, TakedownKind
+from photo_pipeline.domain.rules.removal.recovery_records import RecoveryRecord, RecoveryRecordKind
 from photo_pipeline.domain.rules.runs.job import JobAction, StoredJob
 from photo_pipeline.pipeline.subscribers.archive import Archive
 from photo_pipeline.reconcile.jobs import erasure
@@ -16,11 +16,11 @@ from photo_pipeline.reconcile.jobs.erasure import NO_ARCHIVE_ROLE, Erase, erase_
 from photo_pipeline.reconcile.jobs.runner import JobRunner
 from photo_pipeline.storage.blobs import archived_original_key
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
+from photo_pipeline.storage.recovery_record_files import write_recovery_record
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.storage.takedown_files import write_takedown
 from support.fakes.blobs import FakeBlobs
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
-from support.recovery import takedown_recovery
+from support.recovery import record_recovery
 
 pytestmark = pytest.mark.mongodb
 
@@ -101,10 +101,12 @@ async def test_preserved_copy_stays_until_the_preservation_ends(site, archived: 
 
 
 async def test_erasure_that_recover_repeats_reaches_the_archive(site, archived: ArchivedSite):
-    recovery = replace(takedown_recovery(site.services), stores=archived.stores, had_archive=True)
+    recovery = replace(record_recovery(site.services), stores=archived.stores, had_archive=True)
     recovery.sources.highest_named_job.return_value = 0
-    record = Takedown(subject=site.photo.id, kind=TakedownKind.ERASED_BY_OWNER, at=utc_now())
-    await write_takedown(record, site.world.blobs)
+    record = RecoveryRecord(
+        subject=site.photo.id, kind=RecoveryRecordKind.ERASED_BY_OWNER, at=utc_now()
+    )
+    await write_recovery_record(record, site.world.blobs)
     assert await recovery.repeat_all() == 1
     await archived.run_archive_role()
     assert not archived.archive.data

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.domain.photo import Photo
-from support.recovery import takedown_recovery
+from support.recovery import record_recovery
 from support.scored_site import ScoredSite, scored_site
 
 pytestmark = pytest.mark.mongodb
@@ -85,7 +85,7 @@ async def test_recover_repeats_a_lower_threshold(site: ScoredSite) -> None:
     await site.run_job("reprocess", {"outdated": True})
     await site.world.photos.become(in_backup)
 
-    recovery = takedown_recovery(site.services)
+    recovery = record_recovery(site.services)
     await recovery.repeat(await recovery.missing.of_photos())
 
     photo = await site.world.photos.get(in_backup.id)

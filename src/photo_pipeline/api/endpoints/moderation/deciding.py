@@ -29,10 +29,10 @@ from photo_pipeline.domain.photo import Photo, Removal, Replaced
 from photo_pipeline.domain.rules import verdicts
 from photo_pipeline.domain.rules.changes import Change
 from photo_pipeline.domain.rules.removal.blocklist import BlocklistEntry, Label, blocklist_entry
-from photo_pipeline.domain.rules.removal.takedowns import (
+from photo_pipeline.domain.rules.removal.recovery_records import (
     blocking_of,
     decision_time,
-    takedowns_of,
+    recovery_records_of,
     unblocking_of,
 )
 from photo_pipeline.domain.rules.removal.trash import as_if_restored
@@ -51,7 +51,7 @@ from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.runtime.http.validation import OneOf, read_body
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.operations.blocklist_matching import find_label
-from photo_pipeline.storage.operations.takedowns import try_to_record
+from photo_pipeline.storage.operations.recovery_records import try_to_record
 from photo_pipeline.storage.photos import update_even_in_trash
 
 log = structlog.get_logger()
@@ -163,7 +163,7 @@ async def review_photo(request: web.Request) -> web.Response:
     # neither. Do so even for a repeated verdict: the earlier request may have failed halfway.
     ignored = _unseen(request, photo, body)
     entry = await _update_blocklist(photo, body, by, services, may_add="known" not in ignored)
-    await try_to_record(takedowns_of(stored_photo, entry), services.blobs)
+    await try_to_record(recovery_records_of(stored_photo, entry), services.blobs)
     job = None
     if body.copies and "copies" not in ignored:
         job = await start_rejecting_copies(photo, services.all_stores, caller.actor, by)

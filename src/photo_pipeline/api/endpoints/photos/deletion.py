@@ -16,14 +16,14 @@ from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.erasure import start_photo_erasure
 from photo_pipeline.api.services.runs import Ignored, IgnoredField
 from photo_pipeline.domain.photo import Photo
-from photo_pipeline.domain.rules.removal.takedowns import removal_kind, removal_of
+from photo_pipeline.domain.rules.removal.recovery_records import removal_kind, removal_of
 from photo_pipeline.domain.rules.removal.trash import new_trash
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.domain.views.document import RESTORABLE_MEANS
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import parse_query
-from photo_pipeline.storage.operations.takedowns import try_to_record
+from photo_pipeline.storage.operations.recovery_records import try_to_record
 from photo_pipeline.storage.photos import mark_deleted
 
 log = structlog.get_logger()

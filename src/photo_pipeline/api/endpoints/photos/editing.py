@@ -34,14 +34,14 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
 from photo_pipeline.domain.rules.changes import Change, after_edit, has_edits, photo_edited
 from photo_pipeline.domain.rules.privacy import privacy_changes, requested_claims, with_claims
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.values.owners import OwnerId
 from photo_pipeline.domain.values.texts.fields import EDITABLE, EDITABLE_DETAILS, PLAIN
 from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.imaging.metadata.items import unique_keywords
 from photo_pipeline.runtime.http.validation import BODY_BYTES, read_body
-from photo_pipeline.storage.operations.takedowns import record_text_names, unless_unavailable
+from photo_pipeline.storage.operations.recovery_records import record_text_names, unless_unavailable
 from photo_pipeline.storage.upload_records import update_upload_record
 
 log = structlog.get_logger()

@@ -25,7 +25,7 @@ from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.rules.changes import Change, after_edit, photo_edited
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.rules.removal.trash import as_if_restored
 from photo_pipeline.domain.rules.runs.reprocessing import (
     PlannedPreset,

@@ -25,12 +25,12 @@ from photo_pipeline.api.uploading.fields import parse_alt_text, parse_text
 from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, parse_sidecar
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.changes import Change, after_edit, texts_replaced
-from photo_pipeline.domain.rules.removal.takedowns import decision_time
+from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.values.stage import ALT_TEXT
 from photo_pipeline.domain.values.texts.fields import TOLD_BY, TextLayers, Texts
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import read_body, read_query
-from photo_pipeline.storage.operations.takedowns import record_text_names
+from photo_pipeline.storage.operations.recovery_records import record_text_names
 
 log = structlog.get_logger()
 

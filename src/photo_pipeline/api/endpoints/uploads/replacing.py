@@ -43,7 +43,7 @@ from photo_pipeline.domain.rules.runs import replacing, reprocessing
 from photo_pipeline.domain.rules.runs.editing import loses_cover
 from photo_pipeline.domain.values.pictures.decoding import DecoderVersion
 from photo_pipeline.storage.blobs import replacement_key
-from photo_pipeline.storage.operations.takedowns import record_text_names
+from photo_pipeline.storage.operations.recovery_records import record_text_names
 
 _HOW_TO_CHANGE_PRESET: Final = "first send the preset to POST /photos/{id}/reprocess"
 _FILE_REFUSALS: Final = (

@@ -1,4 +1,4 @@
-"""The records of takedowns: who writes them, and what ``recover`` makes of them."""
+"""Recovery records: who writes them, and what ``recover`` makes of them."""
 
 from datetime import timedelta
 from functools import partial
@@ -12,21 +12,28 @@ from photo_pipeline.domain.messages.bodies import outbox_events
 from photo_pipeline.domain.photo import Erasure, utc_now
 from photo_pipeline.domain.rules.privacy import Privacy, privacy_of
 from photo_pipeline.domain.rules.removal.blocklist import blocklist_entry
-from photo_pipeline.domain.rules.removal.takedowns import decision_time, takedowns_of, unblocking_of
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    decision_time,
+    recovery_records_of,
+    unblocking_of,
+)
 from photo_pipeline.domain.rules.review_changes import photo_judged
 from photo_pipeline.domain.rules.runs.job import ActivePhoto, JobState
 from photo_pipeline.domain.values.actor import NOBODY, Actor
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.pipeline.worker.events.erasure import WithoutErasedData
-from photo_pipeline.reconcile import takedowns
+from photo_pipeline.reconcile import recovery_records
 from photo_pipeline.reconcile.jobs.erasure import Erase
 from photo_pipeline.runtime.urls.public_url import UNKNOWN
 from photo_pipeline.storage import inventory
-from photo_pipeline.storage.blobs import TAKEDOWNS
-from photo_pipeline.storage.mongo import takedowns as sources
+from photo_pipeline.storage.blobs import RECOVERY_RECORDS
+from photo_pipeline.storage.mongo import recovery_records as sources
 from photo_pipeline.storage.mongo.installation.state import MongoSubscriberUses
-from photo_pipeline.storage.operations.takedowns import record_takedowns, record_takedowns_of
+from photo_pipeline.storage.operations.recovery_records import (
+    write_recovery_records,
+    write_recovery_records_of,
+)
 from photo_pipeline.storage.photos import mark_deleted
 from support.api import PHOTO
 from support.copies import hashed, sample
@@ -51,7 +58,7 @@ async def test_reconcile_records_the_takedowns_of_an_earlier_release(
     await mark_deleted(library.stores.photos, deleted)
     await library.database["photos"].update_many({}, {"$unset": {"taken_down_at": ""}})
     monkeypatch.setattr(sources, "_PAGE_SIZE", 1)
-    monkeypatch.setattr(takedowns, "PAGES_PER_ROUND", 1)
+    monkeypatch.setattr(recovery_records, "PAGES_PER_ROUND", 1)
     assert sum([await library.reconcile() for _ in range(5)]) == 4
     assert (await library.reconcile(), await library.verify()) == (0, 0)
 
@@ -69,7 +76,7 @@ async def test_a_storage_from_an_older_backup_gets_its_records_again(library: Li
     await library.add()
     await library.judge(await library.add(), Verdict.REJECTED)
     assert await library.reconcile() == 2  # the rejection, and the photo's preset
-    await library.blobs.delete_under(TAKEDOWNS)
+    await library.blobs.delete_under(RECOVERY_RECORDS)
     await recover(library.settings, preset=None)
     assert await library.reconcile() == 2
 
@@ -142,7 +149,7 @@ async def test_privacy_is_repeated_without_a_run(
 async def test_a_recreated_photo_is_private_again(library: Library) -> None:
     backup = await library.snapshot()
     photo = make_photo(private=True, taken_down_at=utc_now())
-    library.stores.photos.on_takedown(partial(record_takedowns_of, blobs=library.blobs))
+    library.stores.photos.on_takedown(partial(write_recovery_records_of, blobs=library.blobs))
     await library.blobs.write(photo.original, PHOTO)
     await library.stores.photos.insert(photo)
     await library.restore(backup)
@@ -171,10 +178,10 @@ async def test_a_later_record_of_release_0_5_does_not_publish(library: Library) 
     async with library.lost_changes():
         await library.set_privacy(photo_id, HIDDEN)
         photo = await library.get(photo_id)
-        (record,) = takedowns_of(photo)
+        (record,) = recovery_records_of(photo)
         details = record.details.model_copy(update={"private": None})
         later = record.model_copy(update={"at": decision_time(photo), "details": details})
-        await record_takedowns([later], library.blobs)
+        await write_recovery_records([later], library.blobs)
     assert (await library.get(photo_id)).private
 
 
@@ -214,7 +221,7 @@ async def test_a_removed_blocklist_entry_stays_removed(library: Library) -> None
     async with library.lost_changes():
         await library.reconcile()
         await library.stores.blocklist.remove(photo_id)
-        await record_takedowns([unblocking_of(photo_id)], library.blobs)
+        await write_recovery_records([unblocking_of(photo_id)], library.blobs)
     assert await library.stores.blocklist.entries([photo_id]) == {}
 
 

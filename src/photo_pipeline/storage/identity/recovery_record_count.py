@@ -9,11 +9,11 @@ start.
 import re
 from typing import Final
 
-from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs
+from photo_pipeline.storage.blobs import RECOVERY_RECORDS, Blobs
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 
-FOLDER: Final = f"{TAKEDOWNS}/count"
+FOLDER: Final = f"{RECOVERY_RECORDS}/count"
 KEPT_FILES: Final = 100
 """Each new file deletes the file whose number is this much lower. The distance exceeds the number
 of concurrent writes, so that a file is not deleted before it has been written."""
@@ -22,7 +22,7 @@ _ID: Final = "takedown count"  # in the collection ``installation``, which every
 _TEXT: Final = b"photo-pipeline compares this file's number with its database.\n"
 
 
-class TakedownCount:
+class RecoveryRecordCount:
     """The number in *database* and in *blobs*. Every method may raise a RetryableError."""
 
     def __init__(self, blobs: Blobs, database: client.Database) -> None:

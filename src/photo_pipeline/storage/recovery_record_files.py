@@ -12,9 +12,13 @@ from collections import defaultdict
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from photo_pipeline.domain.rules.removal.takedowns import Takedown, TakedownDetails, TakedownKind
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecord,
+    RecoveryRecordDetails,
+    RecoveryRecordKind,
+)
 from photo_pipeline.errors import DamagedRecordError
-from photo_pipeline.storage.blobs import TAKEDOWNS, Blobs, shard_of
+from photo_pipeline.storage.blobs import RECOVERY_RECORDS, Blobs, shard_of
 
 OWNERS: Final = "owners"
 """The shard with the erasures of owners. The shard of a photo's records follows from its id."""
@@ -22,11 +26,11 @@ BANS: Final = "bans"
 """The shard with the bans of owners. Releases up to 0.6.0 never list it."""
 
 _SHARD_BY_KIND: Final = {
-    TakedownKind.OWNER_ERASED: OWNERS,
-    TakedownKind.BANNED: BANS,
-    TakedownKind.UNBANNED: BANS,
+    RecoveryRecordKind.OWNER_ERASED: OWNERS,
+    RecoveryRecordKind.BANNED: BANS,
+    RecoveryRecordKind.UNBANNED: BANS,
 }
-_KINDS: Final = "|".join(TakedownKind)
+_KINDS: Final = "|".join(RecoveryRecordKind)
 _NAME: Final = re.compile(
     rf"(?P<subject>[0-9a-f-]+)\.(?P<at_ms>\d{{13}})\.(?P<kind>{_KINDS})\.json"
 )
@@ -34,14 +38,14 @@ _EPOCH: Final = datetime.fromtimestamp(0, UTC)
 _MILLISECOND: Final = timedelta(milliseconds=1)
 
 
-def _key(record: Takedown) -> str:
+def _key(record: RecoveryRecord) -> str:
     shard = _SHARD_BY_KIND.get(record.kind) or shard_of(record.subject)
     at_ms = (record.at - _EPOCH) // _MILLISECOND
     name = f"{record.subject}.{at_ms}.{record.kind}.json"
-    return f"{TAKEDOWNS}/{shard}/{name}"
+    return f"{RECOVERY_RECORDS}/{shard}/{name}"
 
 
-async def write_takedown(record: Takedown, blobs: Blobs) -> bool:
+async def write_recovery_record(record: RecoveryRecord, blobs: Blobs) -> bool:
     """Store *record* durably; return False if it was stored already."""
     key = _key(record)
     if await blobs.size(key) is not None:
@@ -51,24 +55,24 @@ async def write_takedown(record: Takedown, blobs: Blobs) -> bool:
     return True
 
 
-async def list_takedowns(shard: str, blobs: Blobs) -> dict[str, list[Takedown]]:
+async def list_recovery_records(shard: str, blobs: Blobs) -> dict[str, list[RecoveryRecord]]:
     """Return the records of a shard by subject, without their details."""
     records = defaultdict(list)
-    for name in await blobs.names(f"{TAKEDOWNS}/{shard}"):
+    for name in await blobs.names(f"{RECOVERY_RECORDS}/{shard}"):
         if found := _NAME.fullmatch(name):
-            record = Takedown(
+            record = RecoveryRecord(
                 subject=found["subject"],
-                kind=TakedownKind(found["kind"]),
+                kind=RecoveryRecordKind(found["kind"]),
                 at=_EPOCH + int(found["at_ms"]) * _MILLISECOND,
             )
             records[record.subject].append(record)
     return dict(records)
 
 
-async def with_details(record: Takedown, blobs: Blobs) -> Takedown:
+async def with_details(record: RecoveryRecord, blobs: Blobs) -> RecoveryRecord:
     """Return a listed *record* with its details; raise DamagedRecordError if they are damaged."""
     try:
-        details = TakedownDetails.model_validate_json(await blobs.read(_key(record)))
+        details = RecoveryRecordDetails.model_validate_json(await blobs.read(_key(record)))
     except ValueError as error:
         raise DamagedRecordError(f"{_key(record)} is damaged") from error
     return record.model_copy(update={"details": details})

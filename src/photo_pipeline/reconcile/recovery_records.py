@@ -13,12 +13,15 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.rules.removal.takedowns import Takedown, takedowns_of
+from photo_pipeline.domain.rules.removal.recovery_records import RecoveryRecord, recovery_records_of
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.inventory import PAGE
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
-from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
-from photo_pipeline.storage.operations.takedowns import record_owner_erasure, record_takedowns
+from photo_pipeline.storage.mongo.recovery_records import MongoRecoverySources
+from photo_pipeline.storage.operations.recovery_records import (
+    record_owner_erasure,
+    write_recovery_records,
+)
 from photo_pipeline.storage.stores import Stores
 
 BOOKMARK: Final = "takedowns"
@@ -28,10 +31,10 @@ PAGES_PER_ROUND: Final = 50  # a page has 1,000 photos, so a million photos take
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class TakedownRecorder:
+class RecoveryRecordWriter:
     """The periodic task. *bookmark* has the time up to which every record is written."""
 
-    sources: MongoTakedownSources
+    sources: MongoRecoverySources
     stores: Stores
     blobs: Blobs
     bookmark: MongoBookmark
@@ -65,8 +68,8 @@ class TakedownRecorder:
         for start in range(0, len(photo_ids), PAGE):
             photos = await self.stores.photos.get_all(photo_ids[start : start + PAGE])
             entries = await self.stores.blocklist.entries([photo.id for photo in photos])
-            records: list[Takedown] = []
+            records: list[RecoveryRecord] = []
             for photo in photos:
-                records += takedowns_of(photo, entries.get(photo.id))
-            written += await record_takedowns(records, self.blobs)
+                records += recovery_records_of(photo, entries.get(photo.id))
+            written += await write_recovery_records(records, self.blobs)
         return written

@@ -31,7 +31,7 @@ _TAKEN_DOWN: Final = {
 _CLEARED: Final = {**NO_TEXTS, **changed_keys(NO_TEXTS)}  # empties the texts and their search keys
 
 
-class MongoTakedownSources:
+class MongoRecoverySources:
     """Reads the collections of photos, jobs, owners and resumable uploads."""
 
     def __init__(self, database: Database) -> None:

@@ -12,7 +12,7 @@ from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import StorageFullError
-from photo_pipeline.storage.operations.takedowns import record_takedowns_of
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records_of
 from support.api import Client, api_over
 from support.pipeline import STAGES, World, make_photo
 
@@ -34,7 +34,7 @@ TAKEDOWNS = [
 
 @pytest.fixture
 def app(world: World) -> web.Application:
-    world.photos.on_takedown(partial(record_takedowns_of, blobs=world.blobs))
+    world.photos.on_takedown(partial(write_recovery_records_of, blobs=world.blobs))
     presets = make_presets({"signed": {"serve": "signed"}}, STAGES)
     return api_over(world, plans=Plans(presets, STAGES))
 

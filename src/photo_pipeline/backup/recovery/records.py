@@ -14,7 +14,7 @@ from itertools import groupby
 from typing import Final
 
 from photo_pipeline.backup.recovery import repeating
-from photo_pipeline.backup.recovery.missing_records import MissingTakedowns
+from photo_pipeline.backup.recovery.missing_records import MissingRecords
 from photo_pipeline.backup.recovery.replacements import ReplacementFiles
 from photo_pipeline.domain.photo import (
     Erasure,
@@ -27,13 +27,17 @@ from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.changes import Change, photo_edited, texts_replaced
 from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.domain.rules.privacy import privacy_changes
-from photo_pipeline.domain.rules.removal import takedowns
+from photo_pipeline.domain.rules.removal import recovery_records
 from photo_pipeline.domain.rules.removal.blocklist import BlocklistEntry, Likeness
 from photo_pipeline.domain.rules.removal.deletion_claims import (
     deletion_claims,
     deletion_claims_changes,
 )
-from photo_pipeline.domain.rules.removal.takedowns import Takedown, TakedownDetails, TakedownKind
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecord,
+    RecoveryRecordDetails,
+    RecoveryRecordKind,
+)
 from photo_pipeline.domain.rules.removal.trash import undeleted
 from photo_pipeline.domain.rules.runs.reprocessing import PlannedPreset, rerun
 from photo_pipeline.domain.values.claims import JobRef
@@ -42,23 +46,27 @@ from photo_pipeline.errors import MissingBlobError, UnknownJobError
 from photo_pipeline.runtime.text.user_input import printable
 from photo_pipeline.storage.blobs import SHARDS, Blobs, shard_of
 from photo_pipeline.storage.inventory import has_original, is_photo_id
-from photo_pipeline.storage.mongo.takedowns import MongoTakedownSources
+from photo_pipeline.storage.mongo.recovery_records import MongoRecoverySources
 from photo_pipeline.storage.operations.blocklist_matching import find_label, label_to_hold
 from photo_pipeline.storage.operations.file_removal import empty_trash
-from photo_pipeline.storage.operations.takedowns import record_takedowns
+from photo_pipeline.storage.operations.recovery_records import write_recovery_records
 from photo_pipeline.storage.photos import Selection, find_photo, update_even_in_trash, update_photo
+from photo_pipeline.storage.recovery_record_files import list_recovery_records, with_details
 from photo_pipeline.storage.stores import Stores
-from photo_pipeline.storage.takedown_files import list_takedowns, with_details
 from photo_pipeline.storage.upload_records import change_recorded_owner, read_upload_record
 
 LABEL: Final = "restored"  # for blocklist entries, because a recovery record stores no label
 NO_JOB: Final = 0  # lower than the id of any job, so that a later erasure looks at the photo again
 ALL_JOBS: Final = sys.maxsize  # higher than the id of any job
-_ABOUT_DELETION: Final = (*takedowns.REMOVALS, TakedownKind.DELETED_AGAIN, TakedownKind.EMPTIED)
+_ABOUT_DELETION: Final = (
+    *recovery_records.REMOVALS,
+    RecoveryRecordKind.DELETED_AGAIN,
+    RecoveryRecordKind.EMPTIED,
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class TakedownRecovery:
+class RecordRecovery:
     """Applies recovery records. With *had_archive*, an archive may have copies of erased photos.
 
     ``unknown_presets`` collects the photos that are held because *plans* lack their preset.
@@ -67,8 +75,8 @@ class TakedownRecovery:
     wait for a moderator.
     """
 
-    missing: MissingTakedowns
-    sources: MongoTakedownSources
+    missing: MissingRecords
+    sources: MongoRecoverySources
     stores: Stores
     blobs: Blobs
     archive: Blobs | None
@@ -104,30 +112,32 @@ class TakedownRecovery:
             await self.stores.erasures.remember_owner(record.subject, record.at)
         return len(records)
 
-    async def _erase_photos_of(self, erasure: Takedown) -> None:
+    async def _erase_photos_of(self, erasure: RecoveryRecord) -> None:
         by_shard = defaultdict(list)
         for photo_id in erasure.details.photo_ids:
             by_shard[shard_of(photo_id)].append(photo_id)
         for shard, photo_ids in by_shard.items():
-            history_by_photo = await list_takedowns(shard, self.blobs)
+            history_by_photo = await list_recovery_records(shard, self.blobs)
             records_by_photo = {}
             for photo_id in photo_ids:
                 history = history_by_photo.get(photo_id, ())
                 # Skip a photo that got a new owner during this erasure: it has a SPARED record.
-                spared = takedowns.latest(history, TakedownKind.SPARED)
+                spared = recovery_records.latest(history, RecoveryRecordKind.SPARED)
                 if spared is not None and spared.at >= erasure.at:
                     continue
-                photo_erasure = Takedown(subject=photo_id, kind=TakedownKind.ERASED, at=erasure.at)
-                if takedowns.latest(history, TakedownKind.PRESERVED):
+                photo_erasure = RecoveryRecord(
+                    subject=photo_id, kind=RecoveryRecordKind.ERASED, at=erasure.at
+                )
+                if recovery_records.latest(history, RecoveryRecordKind.PRESERVED):
                     # A preservation may postpone the erasure, and the photo may not have a status
                     # document yet. Store the erasure's record, so that later steps find it.
-                    await record_takedowns([photo_erasure], self.blobs)
+                    await write_recovery_records([photo_erasure], self.blobs)
                     records_by_photo[photo_id] = [photo_erasure, *history]
                 else:
                     records_by_photo[photo_id] = [photo_erasure]
             await self.repeat(await self.missing.among(records_by_photo))
 
-    async def _disown(self, owner: str, erasure: Takedown) -> bool:
+    async def _disown(self, owner: str, erasure: RecoveryRecord) -> bool:
         """Remove an erased *owner* from the photos that were transferred before the *erasure*.
 
         Return whether the id has got a photo since, which it keeps.
@@ -138,7 +148,9 @@ class TakedownRecovery:
         async for photo_ids in photos.ids(deleted_photos):
             for photo_id in photo_ids:
                 missing = await self.missing.of_photo(photo_id)
-                await self.repeat([each for each in missing if each.kind is TakedownKind.RESTORED])
+                await self.repeat(
+                    [each for each in missing if each.kind is RecoveryRecordKind.RESTORED]
+                )
         has_returned = False
         async for photo_ids in photos.ids(Selection(statuses=NOT_DELETED, owners=(owner,))):
             for photo_id in photo_ids:
@@ -183,32 +195,36 @@ class TakedownRecovery:
         if job_id := await self.sources.highest_named_job():
             await self.stores.jobs.reserve_ids(job_id)
         for shard in SHARDS:
-            records = await list_takedowns(shard, self.blobs)
+            records = await list_recovery_records(shard, self.blobs)
             missing = await self.missing.among(records)
             await self._reserve_job_ids(missing, records.values())
             repeated += await self.repeat(missing)
             for history in records.values():
                 # Schedule a cache purge even if no verdict was missing: the backup may have an
                 # equal but older verdict, and so lack the purge for the latest one.
-                verdict = takedowns.latest(history, TakedownKind.REJECTED, TakedownKind.UNDECIDED)
+                verdict = recovery_records.latest(
+                    history, RecoveryRecordKind.REJECTED, RecoveryRecordKind.UNDECIDED
+                )
                 if verdict:
                     await self.stores.purges.owe(verdict.subject, verdict.at)
         return repeated
 
     async def _reserve_job_ids(
-        self, missing: Sequence[Takedown], histories: Iterable[Sequence[Takedown]]
+        self, missing: Sequence[RecoveryRecord], histories: Iterable[Sequence[RecoveryRecord]]
     ) -> None:
         """Keep new jobs from getting the id of a lost job that has hidden or deleted photos."""
         records = list(missing)
         for history in histories:
-            undone = takedowns.undone_deletions(history)
+            undone = recovery_records.undone_deletions(history)
             records += [await with_details(each, self.blobs) for each in undone]
         if job_ids := [job.id for record in records for job in record.details.jobs]:
             await self.stores.jobs.reserve_ids(max(job_ids))
 
-    async def repeat(self, records: Sequence[Takedown]) -> int:
+    async def repeat(self, records: Sequence[RecoveryRecord]) -> int:
         """Repeat the changes of photos in *records*, in order; return how many."""
-        if erased_ids := [each.subject for each in records if each.kind is TakedownKind.ERASED]:
+        if erased_ids := [
+            each.subject for each in records if each.kind is RecoveryRecordKind.ERASED
+        ]:
             await self.stores.erasures.erase_job_terms(erased_ids)
         records = [each for each in records if not await self._awaits_document(each)]
         for photo_id, of_photo in groupby(records, key=lambda record: record.subject):
@@ -216,8 +232,8 @@ class TakedownRecovery:
                 await self._repeat_for_photo(list(of_photo))
         return len(records)
 
-    async def _repeat_for_photo(self, records: Sequence[Takedown]) -> None:
-        if replacement := takedowns.latest(records, TakedownKind.REPLACED):
+    async def _repeat_for_photo(self, records: Sequence[RecoveryRecord]) -> None:
+        if replacement := recovery_records.latest(records, RecoveryRecordKind.REPLACED):
             photo = await self.stores.photos.get(replacement.subject)
             if await self._files.file_of(photo, replacement) is None:
                 await self._keep_earlier_file(photo, replacement, records)
@@ -226,7 +242,7 @@ class TakedownRecovery:
             await self._repeat_one(record)
 
     async def _keep_earlier_file(
-        self, photo: Photo, lost: Takedown, records: Sequence[Takedown]
+        self, photo: Photo, lost: RecoveryRecord, records: Sequence[RecoveryRecord]
     ) -> None:
         """Repeat the *records* of a photo whose latest replacement is *lost*, and make it private.
 
@@ -235,11 +251,11 @@ class TakedownRecovery:
         """
         history = await self._files.history_without_lost_files(photo)
         for record in await self.missing.among({photo.id: history}):
-            if record.kind not in (*takedowns.BLOCKINGS, *_ABOUT_DELETION):
+            if record.kind not in (*recovery_records.BLOCKINGS, *_ABOUT_DELETION):
                 await self._repeat_one(record)
 
         async def decide(current: Photo) -> list[Change]:
-            if not takedowns.lacks_change(current, lost):
+            if not recovery_records.lacks_change(current, lost):
                 return []
             label = await label_to_hold(current, self.stores.blocklist)
             return repeating.lost_replacement(current, lost, label)
@@ -247,35 +263,41 @@ class TakedownRecovery:
         if (await update_photo(self.stores.photos, photo.id, decide)).applied:
             self.report_private(photo.id, "its new file is lost, and it keeps the earlier one")
         for record in records:
-            if record.kind in (*takedowns.BLOCKINGS, *_ABOUT_DELETION):
+            if record.kind in (*recovery_records.BLOCKINGS, *_ABOUT_DELETION):
                 await self._repeat_one(record)
 
-    async def _repeat_one(self, stored: Takedown) -> None:
+    async def _repeat_one(self, stored: RecoveryRecord) -> None:
         photos = self.stores.photos
         record = await self._without_reused_ids(stored)
-        if record.kind in (TakedownKind.REPLACED, TakedownKind.RESTRICTED):
+        if record.kind in (RecoveryRecordKind.REPLACED, RecoveryRecordKind.RESTRICTED):
             await update_photo(photos, record.subject, partial(self._blanking_changes, record))
-        if record.kind in takedowns.REMOVALS:
+        if record.kind in recovery_records.REMOVALS:
             await self._remove(record)
-        elif record.kind is TakedownKind.DELETED_AGAIN:
+        elif record.kind is RecoveryRecordKind.DELETED_AGAIN:
             await update_photo(photos, record.subject, partial(_deletion_claims, record))
-        elif record.kind is TakedownKind.HIDDEN_AGAIN:
+        elif record.kind is RecoveryRecordKind.HIDDEN_AGAIN:
             await update_even_in_trash(photos, record.subject, partial(self._hiding_claims, record))
-        elif record.kind is TakedownKind.EMPTIED:
+        elif record.kind is RecoveryRecordKind.EMPTIED:
             await empty_trash(await photos.get(record.subject), photos, self.blobs)
-        elif record.kind is TakedownKind.PRESERVED:
-            await photos.retention.preserve(record.subject, takedowns.preservation_of(record))
-        elif record.kind is TakedownKind.RESTRICTED:
+        elif record.kind is RecoveryRecordKind.PRESERVED:
+            await photos.retention.preserve(
+                record.subject, recovery_records.preservation_of(record)
+            )
+        elif record.kind is RecoveryRecordKind.RESTRICTED:
             await self._restrict(record)
-        elif record.kind in takedowns.BLOCKINGS:
+        elif record.kind in recovery_records.BLOCKINGS:
             await self._change_blocklist(record)
         else:
-            update = update_even_in_trash if record.kind in takedowns.VERDICTS else update_photo
+            update = (
+                update_even_in_trash if record.kind in recovery_records.VERDICTS else update_photo
+            )
             await update(photos, record.subject, partial(self._changes, record))
 
-    async def _blanking_changes(self, record: Takedown, photo: Photo) -> list[Change]:
+    async def _blanking_changes(self, record: RecoveryRecord, photo: Photo) -> list[Change]:
         """Hide the file's texts that clients have overridden, if *record* could publish them."""
-        may_publish = record.kind is TakedownKind.REPLACED or not repeating.becomes_public(photo)
+        may_publish = record.kind is RecoveryRecordKind.REPLACED or not repeating.becomes_public(
+            photo
+        )
         if photo.status is PhotoStatus.DELETED or not may_publish:
             return []
         upload = await read_upload_record(photo.id, self.blobs)
@@ -322,34 +344,34 @@ class TakedownRecovery:
         self.made_private.add(photo_id)
         print(f"{photo_id}: made private, because {reason}")  # noqa: T201  # now, as above
 
-    async def _awaits_document(self, record: Takedown) -> bool:
+    async def _awaits_document(self, record: RecoveryRecord) -> bool:
         """Return whether *record* must wait until its photo's status document is recreated.
 
         That is the case if it moves a photo to the trash that has files, but no document yet.
         """
-        if not takedowns.keeps_in_trash(record):
+        if not recovery_records.keeps_in_trash(record):
             return False
         if await find_photo(self.stores.photos, record.subject) is not None:
             return False
         return await has_original(record.subject, self.blobs)
 
-    async def _remove(self, record: Takedown) -> None:
+    async def _remove(self, record: RecoveryRecord) -> None:
         """Delete a photo again; for an erasure, also remove its personal data."""
         stores = self.stores
         # If the database lacks the photo, delete an empty placeholder instead. A placeholder has
         # nothing to restore, so drop the record's details, which could keep it in the trash.
         if await stores.photos.insert(repeating.placeholder(record.subject)):
-            record = record.model_copy(update={"details": TakedownDetails()})
+            record = record.model_copy(update={"details": RecoveryRecordDetails()})
 
         async def decide(photo: Photo) -> list[Change]:
             is_deleted = photo.status is PhotoStatus.DELETED
             return [] if is_deleted else [repeating.repeated_deletion(photo, record)]
 
         photo = (await update_photo(stores.photos, record.subject, decide)).photo
-        if record.kind is not TakedownKind.DELETED:
+        if record.kind is not RecoveryRecordKind.DELETED:
             await self._erase(photo, record)
 
-    async def _without_reused_ids(self, record: Takedown) -> Takedown:
+    async def _without_reused_ids(self, record: RecoveryRecord) -> RecoveryRecord:
         """Count a lost job as a key if another job has its id, so that no undo mistakes the two."""
         details = record.details
         reused = [job for job in details.jobs if await self._is_id_reused(job)]
@@ -366,10 +388,10 @@ class TakedownRecovery:
         except UnknownJobError:
             return False
 
-    async def _erase(self, photo: Photo, record: Takedown) -> None:
+    async def _erase(self, photo: Photo, record: RecoveryRecord) -> None:
         """Remove the personal data of the deleted *photo*, as the erasure *record* requires."""
         stores = self.stores
-        is_full_erasure = record.kind is TakedownKind.ERASED  # else only the owner's own data
+        is_full_erasure = record.kind is RecoveryRecordKind.ERASED  # else only the owner's own data
         scope = ErasureScope.ALL if is_full_erasure else ErasureScope.OWNER_DATA
         if await stores.photos.retention.defer_erasure(photo, scope):
             return  # the photo is preserved, and will be erased when the preservation ends
@@ -388,23 +410,23 @@ class TakedownRecovery:
         await stores.erasures.erase_photo(erased_photo, erasure)
         await stores.erasures.finish(erased_photo, complete=True)
 
-    async def _change_blocklist(self, record: Takedown) -> None:
-        if record.kind is TakedownKind.UNBLOCKED:
+    async def _change_blocklist(self, record: RecoveryRecord) -> None:
+        if record.kind is RecoveryRecordKind.UNBLOCKED:
             await self.stores.blocklist.remove(record.subject)
             return
-        hashes = record.details.model_dump(include=takedowns.BLOCKLIST_HASHES)
+        hashes = record.details.model_dump(include=recovery_records.BLOCKLIST_HASHES)
         id_ = record.subject
         # The blocklist entry of a replaced picture has an id that is not a photo id.
         photo_id = id_ if is_photo_id(id_) else None
         entry = BlocklistEntry(id=id_, label=LABEL, photo_id=photo_id, at=record.at, **hashes)
         await self.stores.blocklist.put([entry])
 
-    async def _restrict(self, record: Takedown) -> None:
+    async def _restrict(self, record: RecoveryRecord) -> None:
         stores = self.stores
         details = record.details
 
         async def decide(photo: Photo) -> list[Change]:
-            if not takedowns.lacks_restriction(photo, record):
+            if not recovery_records.lacks_restriction(photo, record):
                 return []
             planned = self._find_preset(details, photo.preset)
             if planned is None and not photo.preset.matches_version(details.preset_version):
@@ -417,13 +439,13 @@ class TakedownRecovery:
             await stores.purges.owe(record.subject, record.at)
             await self.sources.note_takedown(record.subject, record.at)
 
-    async def _hiding_claims(self, record: Takedown, photo: Photo) -> list[Change]:
+    async def _hiding_claims(self, record: RecoveryRecord, photo: Photo) -> list[Change]:
         claims = record.details.claims
         if claims is None or photo.status is PhotoStatus.DELETED:
             return []
         return privacy_changes(photo, claims, at=record.at)
 
-    def _find_preset(self, details: TakedownDetails, own: Preset) -> PlannedPreset | None:
+    def _find_preset(self, details: RecoveryRecordDetails, own: Preset) -> PlannedPreset | None:
         """Return the recorded preset, which may have kept the restrictions of an earlier one."""
         presets = list(self.plans().presets)
         named = [preset for preset in presets if preset.name == details.preset]
@@ -440,23 +462,23 @@ class TakedownRecovery:
                     return planned.combined_as(preset)
         return None
 
-    async def _changes(self, record: Takedown, photo: Photo) -> list[Change]:
+    async def _changes(self, record: RecoveryRecord, photo: Photo) -> list[Change]:
         changes = await self._changes_by_kind(record, photo)
         return [repeating.keeping_takedown_time(photo, each) for each in changes]
 
-    async def _changes_by_kind(self, record: Takedown, photo: Photo) -> list[Change]:
+    async def _changes_by_kind(self, record: RecoveryRecord, photo: Photo) -> list[Change]:
         blocklist = self.stores.blocklist
-        if record.kind is TakedownKind.RESTORED:
-            if not takedowns.lacks_restore(photo, record):
+        if record.kind is RecoveryRecordKind.RESTORED:
+            if not recovery_records.lacks_restore(photo, record):
                 return []
             label = await label_to_hold(undeleted(photo), blocklist)
             return repeating.repeated_restore(photo, record, label)
-        if not takedowns.lacks_change(photo, record):
+        if not recovery_records.lacks_change(photo, record):
             return []
-        if record.kind is TakedownKind.EDITED:
+        if record.kind is RecoveryRecordKind.EDITED:
             label = await label_to_hold(photo, blocklist)
             return [repeating.repeated_edit(photo, record, label, at=utc_now())]
-        if record.kind is TakedownKind.REPLACED:
+        if record.kind is RecoveryRecordKind.REPLACED:
             file = await self._files.file_of(photo, record)
             if file is None:
                 raise MissingBlobError(f"the new file of photo {photo.id} has just disappeared")
@@ -474,7 +496,9 @@ class TakedownRecovery:
         return [repeating.repeated_verdict(photo, record, label)]
 
 
-async def _deletion_claims(record: Takedown, photo: Photo) -> list[Change]:
-    if not takedowns.lacks_deletion_claims(photo, record):
+async def _deletion_claims(record: RecoveryRecord, photo: Photo) -> list[Change]:
+    if not recovery_records.lacks_deletion_claims(photo, record):
         return []
-    return deletion_claims_changes(photo, takedowns.claims_after(deletion_claims(photo), record))
+    return deletion_claims_changes(
+        photo, recovery_records.claims_after(deletion_claims(photo), record)
+    )
