@@ -15,7 +15,7 @@ from photo_pipeline.domain.values.status import PhotoStatus, StageStatus
 from photo_pipeline.errors import Origin
 from photo_pipeline.pipeline.broker.queue_counts import QueueCount
 from support.api import api_over
-from support.fakes.dead_letters import died, make_case
+from support.fakes.dead_letters import died, make_dead_letter
 from support.pipeline import World, make_photo
 
 DAMAGED = "unreadable_image"
@@ -55,7 +55,9 @@ class Operations:
         photo_id = await self.add(filename=filename, **more | fields)
         photo = await self.world.photos.get(photo_id)
         headers = died(code, frames=None, type=None) | {"x-died-at": at.isoformat()}
-        await self.services.stores.dead_letters.file(make_case(photo, headers=headers, at=at))
+        await self.services.stores.dead_letters.file(
+            make_dead_letter(photo, headers=headers, at=at)
+        )
         return photo_id
 
     async def count_queues(self, queues: Iterable[str]) -> dict[str, QueueCount]:

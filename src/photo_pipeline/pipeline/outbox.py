@@ -11,13 +11,13 @@ from dataclasses import dataclass
 import structlog
 
 from photo_pipeline.domain.messages import bodies
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseFile, CaseState
+from photo_pipeline.domain.messages.dead_letters.records import CaseState, DeadLetterRecord
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.values.status import UNFINISHED, EventType, PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.pipeline.broker.publisher import Publisher
 from photo_pipeline.storage.blobs import Blobs
-from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
+from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection, MongoDeadLetters
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.operations.file_removal import remove_deleted
 from photo_pipeline.storage.photos import Photos
@@ -107,21 +107,25 @@ async def erase_dead_letters(
     remove: RemoveDeadMessages,
 ) -> None:
     """Remove the dead letters of an erased photo from RabbitMQ, then their records in MongoDB."""
-    selection = CaseSelection(state=CaseState.OPEN, photo_id=photo.id)
-    await remove_messages([case async for case in dead_letters.oldest(selection)], remove)
-    await erasures.erase_case_files(photo)
+    selection = DeadLetterSelection(state=CaseState.OPEN, photo_id=photo.id)
+    await remove_messages([record async for record in dead_letters.oldest(selection)], remove)
+    await erasures.erase_dead_letter_records(photo)
 
 
-async def remove_messages(cases: Sequence[CaseFile], remove: RemoveDeadMessages) -> None:
-    """Remove the messages of *cases* from their dead-letter queues; a failure is only logged."""
-    for stage in dict.fromkeys(case.stage for case in cases):
-        await try_to_remove(stage, [case.id for case in cases if case.stage == stage], remove)
+async def remove_messages(records: Sequence[DeadLetterRecord], remove: RemoveDeadMessages) -> None:
+    """Remove the messages of *records* from their dead-letter queues; a failure is only logged."""
+    for stage in dict.fromkeys(record.stage for record in records):
+        await try_to_remove(
+            stage, [record.id for record in records if record.stage == stage], remove
+        )
 
 
-async def try_to_remove(stage: str, case_ids: Collection[str], remove: RemoveDeadMessages) -> bool:
+async def try_to_remove(
+    stage: str, dead_letter_ids: Collection[str], remove: RemoveDeadMessages
+) -> bool:
     """Return whether RabbitMQ could be asked to remove the messages."""
     try:
-        await remove(stage, case_ids)
+        await remove(stage, dead_letter_ids)
     except BrokerUnavailableError as error:
         # A removed subscriber has no queue any more, which must not block the other stages.
         # A leftover message does no harm, and a repeated discard or a full scan removes it.

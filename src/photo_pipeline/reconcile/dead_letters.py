@@ -1,7 +1,7 @@
-"""Record every dead letter as a "case file" in MongoDB, and remove those that are obsolete.
+"""Record every dead letter in MongoDB, and remove those that are obsolete.
 
-A case file can be read without RabbitMQ, which routes a copy of each dead letter to our queue.
-Several replicas may run, and a copy may arrive twice. The duplicate has the same case id, and is
+A record can be read without RabbitMQ, which routes a copy of each dead letter to our queue.
+Several replicas may run, and a copy may arrive twice. The duplicate has the same id, and is
 ignored.
 """
 
@@ -13,11 +13,11 @@ from typing import Final
 import structlog
 from pydantic import ValidationError
 
-from photo_pipeline.domain.messages.dead_letters.case_file import (
+from photo_pipeline.domain.messages.dead_letters.records import (
     CaseEntry,
-    CaseFile,
     CaseState,
-    open_case,
+    DeadLetterRecord,
+    new_record,
     photo_id_of,
 )
 from photo_pipeline.domain.messages.dead_letters.replay import is_of_deletion, is_of_stage
@@ -27,7 +27,7 @@ from photo_pipeline.pipeline.broker.deliveries import Delivery, Settlement
 from photo_pipeline.pipeline.outbox import RemoveDeadMessages, try_to_remove
 from photo_pipeline.reconcile.deleted_texts import erase_of_deleted
 from photo_pipeline.runtime.metrics import Metrics
-from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
+from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection, MongoDeadLetters
 from photo_pipeline.storage.photos import Photos, find_photo
 
 log = structlog.get_logger()
@@ -61,7 +61,7 @@ class DeadLetterRecorder:
         photo: Photo | None = None
         with suppress(ValidationError):  # an invalid status document
             photo = await find_photo(self.photos, photo_id)
-        case = open_case(
+        record = new_record(
             stage=delivery.routing_key,
             body=delivery.body,
             headers=delivery.headers,
@@ -70,45 +70,45 @@ class DeadLetterRecorder:
             photo=photo,
             at=utc_now(),
         )
-        if photo is not None and is_of_deletion(case, photo):
-            case = case.model_copy(update={"is_deletion_event": True})
-        is_new = await self.dead_letters.file(case)
+        if photo is not None and is_of_deletion(record, photo):
+            record = record.model_copy(update={"is_deletion_event": True})
+        is_new = await self.dead_letters.file(record)
         if photo is not None:
-            # If the photo was deleted meanwhile, its deletion has missed the new case file.
-            erased_cases = await erase_of_deleted([photo.id], self.dead_letters, self.photos)
-            if erased_cases and self.discard:
+            # If the photo was deleted meanwhile, its deletion has missed the new record.
+            erased_records = await erase_of_deleted([photo.id], self.dead_letters, self.photos)
+            if erased_records and self.discard:
                 photo = await self.photos.get(photo.id)
                 if photo.erasure:
                     await self.discard(photo)
                     # Report no dead letter of an erased photo, except the event of its deletion.
-                    if not is_of_deletion(case, photo):
+                    if not is_of_deletion(record, photo):
                         return
-            if is_of_stage(case):  # not of a subscriber
-                await self._close_earlier(case, photo)
+            if is_of_stage(record):  # not of a subscriber
+                await self._close_earlier(record, photo)
         if is_new:
-            self._report(case, photo_id)
+            self._report(record, photo_id)
 
-    def _report(self, case: CaseFile, photo_id: str | None) -> None:
-        self.metrics.dead_letters.labels(case.stage, case.error.code).inc()
+    def _report(self, record: DeadLetterRecord, photo_id: str | None) -> None:
+        self.metrics.dead_letters.labels(record.stage, record.error.code).inc()
         log.error(
             "dead_letter.filed",
-            id=case.id,
-            stage=case.stage,
-            fingerprint=case.fingerprint,
+            id=record.id,
+            stage=record.stage,
+            fingerprint=record.fingerprint,
             photo_id=photo_id,
-            code=case.error.code,
-            error=case.error.message,
+            code=record.error.code,
+            error=record.error.message,
         )
 
-    async def _close_earlier(self, case: CaseFile, photo: Photo) -> None:
-        """Close the cases from earlier runs of this stage, so that the photo is counted once."""
-        selection = CaseSelection(state=CaseState.OPEN, stage=case.stage, photo_id=photo.id)
-        cases = [each async for each in self.dead_letters.oldest(selection)]
-        cases.sort(key=lambda each: each.died_at)
-        earlier_ids = [each.id for each in cases[:-1]]
+    async def _close_earlier(self, record: DeadLetterRecord, photo: Photo) -> None:
+        """Close the records from earlier runs of this stage, so that the photo is counted once."""
+        selection = DeadLetterSelection(state=CaseState.OPEN, stage=record.stage, photo_id=photo.id)
+        records = [each async for each in self.dead_letters.oldest(selection)]
+        records.sort(key=lambda each: each.died_at)
+        earlier_ids = [each.id for each in records[:-1]]
         if not earlier_ids:
             return
         entry = CaseEntry(at=utc_now(), action=CaseState.REPLAYED, run=photo.run)
-        for case_id in earlier_ids:
-            await self.dead_letters.close(case_id, entry)
-        await try_to_remove(case.stage, earlier_ids, self.remove_dead_messages)
+        for dead_letter_id in earlier_ids:
+            await self.dead_letters.close(dead_letter_id, entry)
+        await try_to_remove(record.stage, earlier_ids, self.remove_dead_messages)

@@ -7,13 +7,13 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from photo_pipeline.domain.messages.dead_letters.case_file import (
+from photo_pipeline.domain.messages.dead_letters.records import (
     CaseState,
 )
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.pipeline.outbox import RemoveDeadMessages, try_to_remove
-from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
+from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection, MongoDeadLetters
 from photo_pipeline.storage.photos import Photos
 
 ERASE_INTERVAL_S: Final = 5.0
@@ -21,7 +21,7 @@ OVERLAP: Final = timedelta(seconds=5)  # for clocks that differ, and updates tha
 FULL_SCAN_INTERVAL: Final = timedelta(hours=1)
 """Full scans catch deletions by an earlier release, and messages that could not be removed.
 
-A site may keep the cases of damaged uploads for years. So only the first scan of a process reads
+A site may keep the records of damaged uploads for years. So only the first scan of a process reads
 those, and a scan after a failed removal."""
 
 _NEVER: Final = datetime.fromtimestamp(0, UTC)
@@ -30,7 +30,7 @@ _NEVER: Final = datetime.fromtimestamp(0, UTC)
 async def erase_of_deleted(
     photo_ids: Sequence[str], dead_letters: MongoDeadLetters, photos: Photos
 ) -> int:
-    """Clear the case files of the deleted photos among *photo_ids*; return how many."""
+    """Clear the records of the deleted photos among *photo_ids*; return how many."""
     runs = await photos.runs(photo_ids)
     deleted = [id_ for id_, (_, status) in runs.items() if status is PhotoStatus.DELETED]
     return await dead_letters.erase(deleted, utc_now()) if deleted else 0
@@ -40,8 +40,8 @@ async def erase_of_deleted(
 class DeletedTexts:
     """The periodic task that removes the dead letters of deleted photos.
 
-    A dead letter is a message in RabbitMQ and a case file in MongoDB. A deletion clears only the
-    case file, so this task removes the message. It also clears case files that earlier releases
+    A dead letter is a message in RabbitMQ and a record in MongoDB. A deletion clears only the
+    record, so this task removes the message. It also clears records that earlier releases
     have left.
     """
 
@@ -49,19 +49,19 @@ class DeletedTexts:
     photos: Photos
     remove_dead_messages: RemoveDeadMessages
     scanned_at: datetime = _NEVER  # the last full scan
-    since: datetime | None = None  # cases cleared since this time may still have their message
+    since: datetime | None = None  # records cleared since this time may still have their message
     damaged_uploads_are_due: bool = True  # for the next full scan
 
     async def __call__(self, stop: asyncio.Event) -> int:
-        """Return how many case files still had texts."""
+        """Return how many records still had texts."""
         now = utc_now()
-        recent = CaseSelection(erased_since=self.since or now - OVERLAP)
+        recent = DeadLetterSelection(erased_since=self.since or now - OVERLAP)
         if not await self._remove_messages(recent, stop):
             self.damaged_uploads_are_due = True
         self.since = now - OVERLAP
         if now - self.scanned_at <= FULL_SCAN_INTERVAL:
             return 0
-        scanned = CaseSelection(with_damaged_uploads=self.damaged_uploads_are_due)
+        scanned = DeadLetterSelection(with_damaged_uploads=self.damaged_uploads_are_due)
         changed = 0
         async for photo_ids in self.dead_letters.photo_ids(replace(scanned, with_erased=False)):
             if stop.is_set():
@@ -72,15 +72,15 @@ class DeletedTexts:
         self.scanned_at = now
         return changed
 
-    async def _remove_messages(self, erased: CaseSelection, stop: asyncio.Event) -> bool:
-        """Remove the messages of the *erased* cases; return whether no removal has failed."""
+    async def _remove_messages(self, erased: DeadLetterSelection, stop: asyncio.Event) -> bool:
+        """Remove the messages of the *erased* records; return whether no removal has failed."""
         by_stage: defaultdict[str, list[str]] = defaultdict(list)
-        # Only open cases have a message, because closing a case removes it.
-        async for case in self.dead_letters.oldest(replace(erased, state=CaseState.OPEN)):
-            by_stage[case.stage].append(case.id)
+        # Only open records have a message, because closing a record removes it.
+        async for record in self.dead_letters.oldest(replace(erased, state=CaseState.OPEN)):
+            by_stage[record.stage].append(record.id)
         is_complete = True
-        for stage, case_ids in by_stage.items():
+        for stage, dead_letter_ids in by_stage.items():
             if stop.is_set():
                 return False
-            is_complete &= await try_to_remove(stage, case_ids, self.remove_dead_messages)
+            is_complete &= await try_to_remove(stage, dead_letter_ids, self.remove_dead_messages)
         return is_complete

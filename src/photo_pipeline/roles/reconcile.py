@@ -24,7 +24,7 @@ from photo_pipeline.reconcile import (
     recovery_records,
     retained_files,
     stranded_events,
-    superseded_cases,
+    superseded_dead_letters,
     waiting_photos,
 )
 from photo_pipeline.reconcile.dead_letters import PREFETCH, DeadLetterRecorder
@@ -64,7 +64,7 @@ PURGE_METRICS_INTERVAL_S: Final = 10.0
 
 @asynccontextmanager
 async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
-    """Run the periodic tasks, and record a case file for every dead letter."""
+    """Run the periodic tasks, and record every dead letter."""
     photos = resources.stores.photos
     dead_letters = resources.stores.dead_letters
     queue = resources.names.dead_files
@@ -264,12 +264,12 @@ def _periodic_tasks(
         photos,
         bookmark("tombstones"),
     )
-    close_cases = superseded_cases.SupersededCases(
+    close_superseded = superseded_dead_letters.SupersededDeadLetters(
         dead_letters=dead_letters,
         photos=photos,
         successful_reruns=partial(successful_reruns, resources.database),
         remove_dead_messages=dead_queues.remove_dead_messages,
-        bookmark=bookmark(superseded_cases.BOOKMARK),
+        bookmark=bookmark(superseded_dead_letters.BOOKMARK),
     )
     subscriber_keys = map(resources.names.subscriber_key, resources.topology.subscribers)
     measure_dead_letters = open_dead_letters.OpenDeadLetters(
@@ -308,7 +308,9 @@ def _periodic_tasks(
         PeriodicTask("expired uploads", EXPIRY_INTERVAL_S, discard_uploads),
         PeriodicTask("search keys", search_keys.INTERVAL_S, renew_keys),
         PeriodicTask("texts of deleted photos", ERASE_INTERVAL_S, erase_texts),
-        PeriodicTask("superseded dead letters", superseded_cases.INTERVAL_S, close_cases),
+        PeriodicTask(
+            "superseded dead letters", superseded_dead_letters.INTERVAL_S, close_superseded
+        ),
         PeriodicTask("open dead letters", open_dead_letters.INTERVAL_S, measure_dead_letters),
         PeriodicTask("tombstones", tombstones.INTERVAL_S, clean_tombstones),
         PeriodicTask("left events", stranded_events.INTERVAL_S, warn_of_stranded_events),

@@ -77,7 +77,7 @@ async def test_dead_letters_are_diagnosed_fixed_and_replayed(
     for letter in found["items"]:
         assert letter["fingerprint"] in groups
         assert documents[letter["photo_id"]]["error"]["fingerprint"] == letter["fingerprint"]
-    await _check_case_files(fleet, api, found["items"], documents)
+    await _check_records(fleet, api, found["items"], documents)
     await _listing_takes_nothing(fleet, api, space)
 
     (refusing,) = (f for f, g in groups.items() if g["error"]["code"] == "unreadable_image")
@@ -122,7 +122,7 @@ async def _is(fleet: Fleet, api: RoleProcess, waiting: int) -> bool:
     return await _waiting(fleet, api) == waiting
 
 
-async def _check_case_files(
+async def _check_records(
     fleet: Fleet, api: RoleProcess, letters: list[Json], documents: dict[str, Json]
 ) -> None:
     letter = next(x for x in letters if x["error"]["code"] == "unexpected_error")
@@ -218,8 +218,8 @@ async def test_a_replacement_closes_the_dead_letter(fleet: Fleet, tmp_path: Path
     assert (await fleet.outcome(api, photo_id))["status"] == "failed"
 
     async def has_dead_letters(count: int) -> bool:
-        cases = (await _dead(fleet, api))["items"]
-        return len(cases) == count and await _waiting(fleet, api) == count
+        records = (await _dead(fleet, api))["items"]
+        return len(records) == count and await _waiting(fleet, api) == count
 
     await until(lambda: has_dead_letters(1))
     await Client(api.url).replace(photo_id, intact)

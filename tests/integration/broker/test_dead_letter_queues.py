@@ -12,7 +12,7 @@ from aio_pika.abc import AbstractChannel
 from structlog.testing import capture_logs
 
 from photo_pipeline.domain.messages.bodies import DryRunMessage, DryRunResponse
-from photo_pipeline.domain.messages.dead_letters.case_file import case_id
+from photo_pipeline.domain.messages.dead_letters.records import dead_letter_id
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.errors import BrokerUnavailableError, TrialUnansweredError
@@ -44,7 +44,7 @@ class Dead:
         await self.publisher.dead_letter(
             body, key="first", message_id="m", photo_id=None, headers={"traceparent": TRACE}
         )
-        return case_id("first", "m", body)
+        return dead_letter_id("first", "m", body)
 
     async def bodies(self, queue: str) -> list[bytes]:
         source = await self.channel.get_queue(queue, ensure=False)

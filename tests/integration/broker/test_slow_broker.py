@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator
 
 import pytest
 
-from photo_pipeline.domain.messages.dead_letters.case_file import case_id
+from photo_pipeline.domain.messages.dead_letters.records import dead_letter_id
 from photo_pipeline.pipeline.broker import connection, dead_letter_queues, queue_counts, topology
 from photo_pipeline.runtime.settings import Settings
 from support.servers.delay import delaying
@@ -48,4 +48,4 @@ async def test_last_of_many_dead_letters_is_removed(broker: Broker, slow_url: st
     for body in (*[b"other"] * REQUESTS, b"last"):
         await broker.publisher.dead_letter(body, key="first", message_id="m")
     queues = dead_letter_queues.DeadLetterQueues(slow_url, broker.names)
-    assert await queues.remove_dead_messages("first", [case_id("first", "m", b"last")]) == 1
+    assert await queues.remove_dead_messages("first", [dead_letter_id("first", "m", b"last")]) == 1

@@ -1,4 +1,4 @@
-"""Keep case files in memory, and create dead letters."""
+"""Create dead letters, and keep their records in memory."""
 
 from collections import Counter, defaultdict
 from collections.abc import AsyncIterator, Mapping, Sequence
@@ -8,125 +8,137 @@ from typing import Any
 from photo_pipeline.domain.messages.bodies import first_message
 from photo_pipeline.domain.messages.dead_letters.attention import (
     DAMAGED_UPLOAD_CODES,
-    CaseKind,
+    DeadLetterKind,
     needing_operator,
 )
-from photo_pipeline.domain.messages.dead_letters.case_file import (
+from photo_pipeline.domain.messages.dead_letters.records import (
     ERASED,
     CaseEntry,
-    CaseFile,
     CaseState,
-    open_case,
+    DeadLetterRecord,
+    new_record,
     photo_id_of,
 )
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import UnknownDeadLetterError
-from photo_pipeline.storage.mongo.events.dead_letters import MAX_GROUPS, CaseGroup, CaseSelection
+from photo_pipeline.storage.mongo.events.dead_letters import (
+    MAX_GROUPS,
+    DeadLetterRecordGroup,
+    DeadLetterSelection,
+)
 from support.pipeline import TRACE
 
 
 class FakeDeadLetters:
-    """The store of the case files."""
+    """The records of dead letters."""
 
     def __init__(self) -> None:
-        self.cases: dict[str, CaseFile] = {}
+        self.records: dict[str, DeadLetterRecord] = {}
 
     async def ensure_indexes(self) -> None:
         return None
 
-    async def file(self, case: CaseFile) -> bool:
-        if case.id in self.cases:
+    async def file(self, record: DeadLetterRecord) -> bool:
+        if record.id in self.records:
             return False
-        self.cases[case.id] = case
+        self.records[record.id] = record
         return True
 
-    async def get(self, case_id: str) -> CaseFile:
-        if case_id not in self.cases:
-            raise UnknownDeadLetterError(f"no dead letter {case_id}")
-        return self.cases[case_id]
+    async def get(self, dead_letter_id: str) -> DeadLetterRecord:
+        if dead_letter_id not in self.records:
+            raise UnknownDeadLetterError(f"no dead letter {dead_letter_id}")
+        return self.records[dead_letter_id]
 
-    def _selected(self, selection: CaseSelection) -> list[CaseFile]:
+    def _selected(self, selection: DeadLetterSelection) -> list[DeadLetterRecord]:
         before, since = selection.before, selection.erased_since
         found = [
-            case
-            for case in self.cases.values()
-            if _matches(selection.state, case.state)
-            and _matches(selection.stage, case.stage)
-            and _matches(selection.fingerprint, case.fingerprint)
-            and _matches(selection.photo_id, case.photo_id)
-            and (since is None or (case.erased_at is not None and case.erased_at >= since))
-            and (selection.filed_since is None or case.filed_at >= selection.filed_since)
-            and (selection.with_erased or case.erased_at is None)
-            and (selection.with_damaged_uploads or case.error.code not in DAMAGED_UPLOAD_CODES)
-            and (before is None or (case.filed_at, case.id) < before)
+            record
+            for record in self.records.values()
+            if _matches(selection.state, record.state)
+            and _matches(selection.stage, record.stage)
+            and _matches(selection.fingerprint, record.fingerprint)
+            and _matches(selection.photo_id, record.photo_id)
+            and (since is None or (record.erased_at is not None and record.erased_at >= since))
+            and (selection.filed_since is None or record.filed_at >= selection.filed_since)
+            and (selection.with_erased or record.erased_at is None)
+            and (selection.with_damaged_uploads or record.error.code not in DAMAGED_UPLOAD_CODES)
+            and (before is None or (record.filed_at, record.id) < before)
         ]
-        return sorted(found, key=lambda case: (case.filed_at, case.id), reverse=True)
+        return sorted(found, key=lambda record: (record.filed_at, record.id), reverse=True)
 
-    async def page(self, selection: CaseSelection, limit: int) -> list[CaseFile]:
+    async def page(self, selection: DeadLetterSelection, limit: int) -> list[DeadLetterRecord]:
         return self._selected(selection)[:limit]
 
     async def count_open(self) -> int:
-        return len(self._selected(CaseSelection(state=CaseState.OPEN)))
+        return len(self._selected(DeadLetterSelection(state=CaseState.OPEN)))
 
-    async def count_needing_operator(self) -> Counter[CaseKind]:
+    async def count_needing_operator(self) -> Counter[DeadLetterKind]:
         kinds = (
-            CaseKind(
-                stage=case.stage,
-                code=case.error.code,
-                is_erased=case.erased_at is not None,
-                is_deletion_event=case.is_deletion_event,
+            DeadLetterKind(
+                stage=record.stage,
+                code=record.error.code,
+                is_erased=record.erased_at is not None,
+                is_deletion_event=record.is_deletion_event,
             )
-            for case in self._selected(CaseSelection(state=CaseState.OPEN))
+            for record in self._selected(DeadLetterSelection(state=CaseState.OPEN))
         )
         return needing_operator(Counter(kinds))
 
-    async def groups(self, selection: CaseSelection) -> list[CaseGroup]:
-        alike: defaultdict[str, list[CaseFile]] = defaultdict(list)
-        for case in self._selected(selection):
-            alike[case.fingerprint].append(case)
+    async def groups(self, selection: DeadLetterSelection) -> list[DeadLetterRecordGroup]:
+        alike: defaultdict[str, list[DeadLetterRecord]] = defaultdict(list)
+        for record in self._selected(selection):
+            alike[record.fingerprint].append(record)
         groups = [
-            CaseGroup(
+            DeadLetterRecordGroup(
                 fingerprint=fingerprint,
-                count=len(cases),
-                first_died_at=min(case.died_at for case in cases),
-                last_died_at=max(case.died_at for case in cases),
-                latest=cases[0],
-                uploaders=Counter(case.photo.uploaded_by if case.photo else None for case in cases),
+                count=len(records),
+                first_died_at=min(record.died_at for record in records),
+                last_died_at=max(record.died_at for record in records),
+                latest=records[0],
+                uploaders=Counter(
+                    record.photo.uploaded_by if record.photo else None for record in records
+                ),
             )
-            for fingerprint, cases in sorted(alike.items())
+            for fingerprint, records in sorted(alike.items())
         ]
         groups.sort(key=lambda group: (group.count, group.last_died_at), reverse=True)
         return groups[:MAX_GROUPS]
 
-    async def oldest(self, selection: CaseSelection) -> AsyncIterator[CaseFile]:
-        for case in reversed(self._selected(selection)):
-            yield case
+    async def oldest(self, selection: DeadLetterSelection) -> AsyncIterator[DeadLetterRecord]:
+        for record in reversed(self._selected(selection)):
+            yield record
 
-    async def close(self, case_id: str, entry: CaseEntry) -> CaseFile:
-        case = await self.get(case_id)
-        if case.state is CaseState.OPEN:
-            changes = {"state": entry.action, "history": (*case.history, entry)}
-            self.cases[case_id] = case.model_copy(update=changes)
-        return self.cases[case_id]
+    async def close(self, dead_letter_id: str, entry: CaseEntry) -> DeadLetterRecord:
+        record = await self.get(dead_letter_id)
+        if record.state is CaseState.OPEN:
+            changes = {"state": entry.action, "history": (*record.history, entry)}
+            self.records[dead_letter_id] = record.model_copy(update=changes)
+        return self.records[dead_letter_id]
 
-    async def close_all(self, case_ids: Sequence[str], entry: CaseEntry) -> list[CaseFile]:
-        closed = [await self.close(case_id, entry) for case_id in case_ids if case_id in self.cases]
-        return [case for case in closed if case.state is entry.action]
+    async def close_all(
+        self, dead_letter_ids: Sequence[str], entry: CaseEntry
+    ) -> list[DeadLetterRecord]:
+        closed = [
+            await self.close(dead_letter_id, entry)
+            for dead_letter_id in dead_letter_ids
+            if dead_letter_id in self.records
+        ]
+        return [record for record in closed if record.state is entry.action]
 
     async def erase(self, photo_ids: Sequence[str], at: datetime) -> int:
-        intact = [c for c in self.cases.values() if c.photo_id in photo_ids and not c.erased_at]
-        for case in intact:
+        intact = [c for c in self.records.values() if c.photo_id in photo_ids and not c.erased_at]
+        for record in intact:
             erased = {
                 "erased_at": at,
-                "message": case.message.model_copy(update={"body": b"", "headers": {}}),
-                "error": case.error.model_copy(update={"message": ERASED, "traceback": None}),
-                "photo": case.photo and case.photo.model_copy(update={"uploaded_by": None}),
+                "message": record.message.model_copy(update={"body": b"", "headers": {}}),
+                "error": record.error.model_copy(update={"message": ERASED, "traceback": None}),
+                "photo": record.photo and record.photo.model_copy(update={"uploaded_by": None}),
             }
-            self.cases[case.id] = case.model_copy(update=erased)
+            self.records[record.id] = record.model_copy(update=erased)
         return len(intact)
 
-    async def photo_ids(self, selection: CaseSelection) -> AsyncIterator[list[str]]:
-        yield [case.photo_id for case in self._selected(selection) if case.photo_id]
+    async def photo_ids(self, selection: DeadLetterSelection) -> AsyncIterator[list[str]]:
+        yield [record.photo_id for record in self._selected(selection) if record.photo_id]
 
 
 def died(code: str = "unexpected_error", **more: Any) -> dict[str, Any]:
@@ -149,7 +161,7 @@ def died(code: str = "unexpected_error", **more: Any) -> dict[str, Any]:
     }
 
 
-def make_case(  # any message can become a dead letter
+def make_dead_letter(  # any message can become a dead letter
     photo: Photo | None = None,
     *,
     stage: str = "first",
@@ -157,12 +169,12 @@ def make_case(  # any message can become a dead letter
     headers: Mapping[str, Any] | None = None,
     message_id: str | None = "m",
     at: datetime | None = None,
-) -> CaseFile:
-    """Return the case file of a dead letter about *photo*, or with any other *body*."""
+) -> DeadLetterRecord:
+    """Return the record of a dead letter about *photo*, or with any other *body*."""
     if body is None:
         assert photo is not None
         body = first_message(photo).model_copy(update={"stage": stage}).encode()
-    return open_case(
+    return new_record(
         stage=stage,
         body=body,
         headers=died() if headers is None else headers,

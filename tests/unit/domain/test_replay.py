@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from photo_pipeline.domain.messages.bodies import WorkMessage, first_message
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseFile, CaseState
+from photo_pipeline.domain.messages.dead_letters.records import CaseState, DeadLetterRecord
 from photo_pipeline.domain.messages.dead_letters.replay import (
     NotifyAgain,
     RunAgain,
@@ -22,7 +22,7 @@ from photo_pipeline.errors import (
     PhotoPipelineError,
     UnroutableError,
 )
-from support.fakes.dead_letters import make_case
+from support.fakes.dead_letters import make_dead_letter
 from support.fakes.photos import FakePhotos
 from support.pipeline import STAGES, World, make_outcome, make_photo
 
@@ -39,7 +39,7 @@ def _photo(status: PhotoStatus, stage: StageStatus = StageStatus.PENDING, **more
 async def test_a_failed_photo_restarts_at_the_failed_stage() -> None:
     stages = {"first": DONE, "second": FAILED, "third": StageSlot()}
     photo = _photo(PhotoStatus.FAILED, stages=stages)
-    replay = decide(make_case(photo, stage="second"), photo, at=utc_now())
+    replay = decide(make_dead_letter(photo, stage="second"), photo, at=utc_now())
     assert isinstance(replay, RunAgain)
     photos = FakePhotos()
     await photos.insert(photo)
@@ -61,8 +61,8 @@ async def test_a_photo_that_could_not_be_forwarded_restarts_at_that_stage() -> N
         await world.run()
     failed = await world.photos.get(photo.id)
     (letter,) = world.publisher.dead["first"]
-    case = make_case(stage="first", body=letter.body, headers=letter.headers)
-    replay = decide(case, failed, at=utc_now())
+    record = make_dead_letter(stage="first", body=letter.body, headers=letter.headers)
+    replay = decide(record, failed, at=utc_now())
     assert isinstance(replay, RunAgain)
     again = await world.photos.apply(photo.id, photo.run, replay.change)
     world.publisher.queues["first"].append(first_message(again.photo).encode())
@@ -74,7 +74,7 @@ async def test_a_photo_that_could_not_be_forwarded_restarts_at_that_stage() -> N
 def test_a_waiting_photo_gets_its_message_as_a_first_attempt(stage: StageStatus) -> None:
     photo = _photo(PhotoStatus.PROCESSING, stage)
     message = first_message(photo).again(attempt=4, crashes=1)
-    replay = decide(make_case(photo, body=message.encode()), photo, at=utc_now())
+    replay = decide(make_dead_letter(photo, body=message.encode()), photo, at=utc_now())
     assert isinstance(replay, SendAgain)
     sent = replay.message
     assert (sent.attempt, sent.crashes, sent.replays) == (1, 0, 1)
@@ -84,67 +84,71 @@ def test_a_waiting_photo_gets_its_message_as_a_first_attempt(stage: StageStatus)
 def test_an_event_is_published_again_to_its_subscriber() -> None:
     event = make_outcome()
     photo = make_photo(status=PhotoStatus.DONE, run=3)
-    replay = decide(make_case(stage=MONITOR, body=event.encode()), photo, at=utc_now())
+    replay = decide(make_dead_letter(stage=MONITOR, body=event.encode()), photo, at=utc_now())
     assert replay == NotifyAgain(event)
 
 
-def _foreign(case: CaseFile) -> CaseFile:
-    body = WorkMessage.decode(case.message.body).model_copy(update={"stage": "second"}).encode()
-    message = case.message.model_copy(update={"body": body, "bytes": len(body)})
-    return case.model_copy(update={"message": message})
+def _foreign(record: DeadLetterRecord) -> DeadLetterRecord:
+    body = WorkMessage.decode(record.message.body).model_copy(update={"stage": "second"}).encode()
+    message = record.message.model_copy(update={"body": body, "bytes": len(body)})
+    return record.model_copy(update={"message": message})
 
 
-def _cut(case: CaseFile) -> CaseFile:
-    message = case.message.model_copy(update={"bytes": case.message.bytes + 1})
-    return case.model_copy(update={"message": message})
+def _cut(record: DeadLetterRecord) -> DeadLetterRecord:
+    message = record.message.model_copy(update={"bytes": record.message.bytes + 1})
+    return record.model_copy(update={"message": message})
 
 
 WAITING = _photo(PhotoStatus.QUEUED)
 
 
 @pytest.mark.parametrize(
-    ("case", "photo", "error"),
+    ("record", "photo", "error"),
     [
-        (make_case(WAITING), None, DeadLetterObsoleteError),
-        (make_case(WAITING), _photo(PhotoStatus.DELETED), DeadLetterObsoleteError),
-        (make_case(WAITING), _photo(PhotoStatus.QUEUED, run=2), DeadLetterObsoleteError),
-        (make_case(WAITING), make_photo(["second"]), DeadLetterObsoleteError),
-        (make_case(WAITING), _photo(PhotoStatus.DONE, StageStatus.DONE), DeadLetterObsoleteError),
-        (make_case(WAITING), _photo(PhotoStatus.FAILED), DeadLetterObsoleteError),
+        (make_dead_letter(WAITING), None, DeadLetterObsoleteError),
+        (make_dead_letter(WAITING), _photo(PhotoStatus.DELETED), DeadLetterObsoleteError),
+        (make_dead_letter(WAITING), _photo(PhotoStatus.QUEUED, run=2), DeadLetterObsoleteError),
+        (make_dead_letter(WAITING), make_photo(["second"]), DeadLetterObsoleteError),
         (
-            make_case(WAITING),
+            make_dead_letter(WAITING),
+            _photo(PhotoStatus.DONE, StageStatus.DONE),
+            DeadLetterObsoleteError,
+        ),
+        (make_dead_letter(WAITING), _photo(PhotoStatus.FAILED), DeadLetterObsoleteError),
+        (
+            make_dead_letter(WAITING),
             _photo(PhotoStatus.PROCESSING, StageStatus.DONE),
             DeadLetterObsoleteError,
         ),
         (
-            make_case(stage=MONITOR, body=make_outcome().encode()),
+            make_dead_letter(stage=MONITOR, body=make_outcome().encode()),
             _photo(PhotoStatus.DELETED),
             DeadLetterObsoleteError,
         ),
-        (make_case(body=b"junk"), WAITING, NotReplayableError),
-        (make_case(body=b"junk", stage=MONITOR), WAITING, NotReplayableError),
-        (_foreign(make_case(WAITING)), WAITING, NotReplayableError),
-        (_cut(make_case(WAITING)), WAITING, NotReplayableError),
+        (make_dead_letter(body=b"junk"), WAITING, NotReplayableError),
+        (make_dead_letter(body=b"junk", stage=MONITOR), WAITING, NotReplayableError),
+        (_foreign(make_dead_letter(WAITING)), WAITING, NotReplayableError),
+        (_cut(make_dead_letter(WAITING)), WAITING, NotReplayableError),
         (
-            make_case(WAITING).model_copy(update={"state": CaseState.REPLAYED}),
+            make_dead_letter(WAITING).model_copy(update={"state": CaseState.REPLAYED}),
             WAITING,
             DeadLetterClosedError,
         ),
         (
-            make_case(WAITING).model_copy(update={"state": CaseState.DISCARDED}),
+            make_dead_letter(WAITING).model_copy(update={"state": CaseState.DISCARDED}),
             None,
             DeadLetterClosedError,
         ),
     ],
 )
 def test_a_refused_replay_has_a_reason(
-    case: CaseFile, photo: Photo | None, error: type[PhotoPipelineError]
+    record: DeadLetterRecord, photo: Photo | None, error: type[PhotoPipelineError]
 ) -> None:
     with pytest.raises(error):
-        decide(case, photo, at=utc_now())
+        decide(record, photo, at=utc_now())
 
 
-async def test_a_replayed_message_that_fails_again_gets_a_new_case() -> None:
+async def test_a_replayed_message_that_fails_again_gets_a_new_record() -> None:
     """Retries keep the number of replays; forwarding resets it."""
     world = World()
     photo = make_photo()

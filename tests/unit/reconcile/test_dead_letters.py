@@ -1,4 +1,4 @@
-"""Case files of dead letters, and dry runs, with fake servers."""
+"""Records of dead letters, and dry runs, with fake servers."""
 
 from collections.abc import Collection
 from dataclasses import replace
@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.domain.messages.bodies import DryRunMessage, DryRunResponse, first_message
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseFile, CaseState
+from photo_pipeline.domain.messages.dead_letters.records import CaseState, DeadLetterRecord
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.domain.values.trace_context import Trace
@@ -80,24 +80,28 @@ async def _failed(world: World, *errors: Exception) -> list[Photo]:
     return photos
 
 
-async def test_a_dead_letter_becomes_a_case_file(
+async def test_a_dead_letter_becomes_a_record(
     world: World, store: FakeDeadLetters, recorder: DeadLetterRecorder
 ) -> None:
     errors = [UnreadableImageError(f"photo {n}") for n in range(3)]
     photos = await _failed(world, *errors)
     for letter in world.publisher.dead["first"]:
         assert await recorder(_letter(letter)) is Settlement.ACK
-    cases = {case.photo_id: case for case in store.cases.values()}
-    assert set(cases) == {photo.id for photo in photos}
-    assert len({case.fingerprint for case in cases.values()}) == 1
-    for case in cases.values():
-        assert (case.worker, case.attempts, case.error.code) == ("worker-1", 1, "unreadable_image")
-        assert case.photo is not None
-        assert case.photo.status is PhotoStatus.FAILED
+    records = {record.photo_id: record for record in store.records.values()}
+    assert set(records) == {photo.id for photo in photos}
+    assert len({record.fingerprint for record in records.values()}) == 1
+    for record in records.values():
+        assert (record.worker, record.attempts, record.error.code) == (
+            "worker-1",
+            1,
+            "unreadable_image",
+        )
+        assert record.photo is not None
+        assert record.photo.status is PhotoStatus.FAILED
 
 
 @pytest.mark.parametrize("order", [(0, 1), (1, 0), (0, 1, 0)])
-async def test_a_photo_has_one_open_case_for_a_stage(
+async def test_a_photo_has_one_open_record_for_a_stage(
     world: World,
     store: FakeDeadLetters,
     recorder: DeadLetterRecorder,
@@ -113,15 +117,15 @@ async def test_a_photo_has_one_open_case_for_a_stage(
     not_mine, *letters = world.publisher.dead["first"]
     for index in (0, *(1 + index for index in order)):
         await recorder(_letter([not_mine, *letters][index]))
-    cases = {case.error.message: case for case in store.cases.values()}
-    assert {text: case.state for text, case in cases.items()} == {
+    records = {record.error.message: record for record in store.records.values()}
+    assert {text: record.state for text, record in records.items()} == {
         "a": CaseState.OPEN,
         "b": CaseState.REPLAYED,
         "c": CaseState.OPEN,
     }
-    assert [entry.run for entry in cases["b"].history] == [2]
-    assert removed == [cases["b"].id]
-    assert cases["a"].photo_id == other.id
+    assert [entry.run for entry in records["b"].history] == [2]
+    assert removed == [records["b"].id]
+    assert records["a"].photo_id == other.id
 
 
 async def test_a_subscriber_may_fail_at_several_events_of_a_photo(
@@ -133,8 +137,8 @@ async def test_a_subscriber_may_fail_at_several_events_of_a_photo(
         body = first_message(photo).encode()
         key = "processed_images.notify"
         await recorder(replace(_copy(body), message_id=message_id, routing_key=key))
-    assert {case.state for case in store.cases.values()} == {CaseState.OPEN}
-    assert len(store.cases) == 2
+    assert {record.state for record in store.records.values()} == {CaseState.OPEN}
+    assert len(store.records) == 2
 
 
 async def test_a_repeated_copy_changes_nothing(
@@ -142,18 +146,18 @@ async def test_a_repeated_copy_changes_nothing(
 ) -> None:
     delivery = _copy(first_message(make_photo()).encode())
     assert await recorder(delivery) is Settlement.ACK
-    before: list[CaseFile] = [*store.cases.values()]
+    before: list[DeadLetterRecord] = [*store.records.values()]
     assert await recorder(delivery) is Settlement.ACK
-    assert [*store.cases.values()] == before
+    assert [*store.records.values()] == before
 
 
 @pytest.mark.parametrize("body", [b"", b"\xff", b"[]", b'{"photo_id": "nobody"}'])
-async def test_any_message_gets_a_case_file(
+async def test_any_message_gets_a_record(
     store: FakeDeadLetters, recorder: DeadLetterRecorder, body: bytes
 ) -> None:
     assert await recorder(_copy(body, {})) is Settlement.ACK
-    (case,) = store.cases.values()
-    assert (case.message.body, case.photo) == (body, None)
+    (record,) = store.records.values()
+    assert (record.message.body, record.photo) == (body, None)
 
 
 async def test_an_outage_requeues_the_copy_and_a_bug_does_not_block_the_queue(
@@ -167,7 +171,7 @@ async def test_an_outage_requeues_the_copy_and_a_bug_does_not_block_the_queue(
         (ValueError("of our own"), Settlement.ACK),
     ):
 
-        async def fail(_: CaseFile, error: Exception = error) -> bool:
+        async def fail(_: DeadLetterRecord, error: Exception = error) -> bool:
             raise error
 
         monkeypatch.setattr(store, "file", fail)
@@ -224,7 +228,7 @@ async def test_a_dry_run_returns_its_result_and_changes_nothing(world: World) ->
     assert len(world.publisher.dead["first"]) == 1
 
 
-async def test_a_dry_run_has_the_fingerprint_of_the_case(
+async def test_a_dry_run_has_the_fingerprint_of_the_record(
     world: World, store: FakeDeadLetters, recorder: DeadLetterRecorder
 ) -> None:
     replies = Replies()
@@ -233,12 +237,12 @@ async def test_a_dry_run_has_the_fingerprint_of_the_case(
     world.erase(photo.id)
     await world.run()
     await recorder(_letter(world.publisher.dead["first"][0]))
-    (case,) = store.cases.values()
-    assert case.error.code == "missing_blob"
+    (record,) = store.records.values()
+    assert record.error.code == "missing_blob"
     await _dry_runs(world, replies)(_request(_dry_run_message(photo)))
     (response,) = replies.responses
     assert response.error is not None
-    assert response.error.fingerprint == case.fingerprint
+    assert response.error.fingerprint == record.fingerprint
 
 
 async def test_a_dry_run_of_an_unknown_photo_returns_an_error(world: World) -> None:

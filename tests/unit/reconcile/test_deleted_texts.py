@@ -10,7 +10,7 @@ from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.messages.bodies import outcome_event
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseFile
+from photo_pipeline.domain.messages.dead_letters.records import DeadLetterRecord
 from photo_pipeline.domain.photo import Erasure, Photo, utc_now
 from photo_pipeline.domain.rules.changes import photo_deleted, photo_done, photo_edited
 from photo_pipeline.domain.values.status import PhotoStatus
@@ -20,7 +20,7 @@ from photo_pipeline.reconcile import outbox
 from photo_pipeline.reconcile.dead_letters import DeadLetterRecorder
 from photo_pipeline.reconcile.deleted_texts import FULL_SCAN_INTERVAL, DeletedTexts
 from support.api import api_over
-from support.fakes.dead_letters import FakeDeadLetters, died, make_case
+from support.fakes.dead_letters import FakeDeadLetters, died, make_dead_letter
 from support.pipeline import World, make_photo
 from support.waiting import DEADLINE_S
 
@@ -28,14 +28,16 @@ NOTIFY = "processed_images.notify"
 SECRET = "Ada in hospital"  # noqa: S105  # a caption
 
 
-async def _failed_webhook(world: World, stage: str = NOTIFY) -> tuple[Photo, CaseFile]:
+async def _failed_webhook(world: World, stage: str = NOTIFY) -> tuple[Photo, DeadLetterRecord]:
     photo = make_photo(caption=SECRET, folder=SECRET, uploaded_by=SECRET, metadata={"a": SECRET})
     timeline = (*photo.timeline, photo_done(at=utc_now()).entry)
     photo = photo.model_copy(update={"timeline": timeline, "revision": 2})
     await world.photos.insert(photo)
     headers = died("webhook_failed", message=f"400: {SECRET}", traceback=SECRET)
-    case = make_case(photo, stage=stage, body=outcome_event(photo).encode(), headers=headers)
-    return photo, case
+    record = make_dead_letter(
+        photo, stage=stage, body=outcome_event(photo).encode(), headers=headers
+    )
+    return photo, record
 
 
 @dataclass
@@ -53,18 +55,18 @@ class Queues:
 
 async def test_deletion_erases_the_dead_letters_of_the_photo(world: World) -> None:
     app = api_over(world)
-    (photo, case), (_, other) = await _failed_webhook(world), await _failed_webhook(world)
-    for each in (case, other):
+    (photo, record), (_, other) = await _failed_webhook(world), await _failed_webhook(world)
+    for each in (record, other):
         await app[SERVICES].stores.dead_letters.file(each)
     async with TestClient(TestServer(app)) as client:
         await client.delete(f"/photos/{photo.id}")
         await app[SERVICES].background.drain(grace_s=DEADLINE_S)
-        for path in (f"/dead/{case.id}", f"/dead?photo_id={photo.id}"):
+        for path in (f"/dead/{record.id}", f"/dead?photo_id={photo.id}"):
             text = await (await client.get(path)).text()
             assert "webhook_failed" in text
             assert SECRET not in text
         assert SECRET in await (await client.get(f"/dead/{other.id}")).text()
-        refusal = await (await client.post(f"/dead/{case.id}/replay")).json()
+        refusal = await (await client.post(f"/dead/{record.id}/replay")).json()
         assert refusal["code"] == "dead_letter_obsolete"
 
 
@@ -72,40 +74,40 @@ async def test_reconcile_erases_them_after_a_crash(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(outbox, "MIN_AGE_S", -1)
-    store, (photo, case) = FakeDeadLetters(), await _failed_webhook(world)
-    await store.file(case)
+    store, (photo, record) = FakeDeadLetters(), await _failed_webhook(world)
+    await store.file(record)
     world.entomb(photo.id)
     publisher, stop = world.publisher, asyncio.Event()
     await outbox.flush_outbox(
         world.photos, world.blobs, publisher, world.metrics, stop, dead_letters=store
     )
-    assert SECRET not in repr(store.cases)
+    assert SECRET not in repr(store.records)
 
 
 @pytest.mark.parametrize("during_filing", [False, True])
 async def test_dead_letter_that_arrives_after_the_deletion_is_erased(
     world: World, monkeypatch: pytest.MonkeyPatch, *, during_filing: bool
 ) -> None:
-    store, (photo, case) = FakeDeadLetters(), await _failed_webhook(world)
+    store, (photo, record) = FakeDeadLetters(), await _failed_webhook(world)
     file = store.file
 
-    async def delete_and_file(case: CaseFile) -> bool:
+    async def delete_and_file(record: DeadLetterRecord) -> bool:
         world.entomb(photo.id)
-        return await file(case)
+        return await file(record)
 
     if during_filing:
         monkeypatch.setattr(store, "file", delete_and_file)
     else:
         world.entomb(photo.id)
-    record = DeadLetterRecorder(
+    recorder = DeadLetterRecorder(
         dead_letters=store,
         photos=world.photos,
         remove_dead_messages=Queues().remove,
         metrics=world.metrics,
     )
-    await record(
+    await recorder(
         Delivery(
-            body=case.message.body,
+            body=record.message.body,
             headers=died(),
             message_id="m",
             correlation_id=None,
@@ -113,22 +115,22 @@ async def test_dead_letter_that_arrives_after_the_deletion_is_erased(
             routing_key=NOTIFY,
         )
     )
-    assert list(store.cases) == [case.id]
-    assert SECRET not in repr(store.cases)
+    assert list(store.records) == [record.id]
+    assert SECRET not in repr(store.records)
 
 
 async def test_dead_letter_that_arrives_after_an_erasure_is_discarded(world: World) -> None:
     photo = make_photo(status=PhotoStatus.DELETED, erasure=Erasure(job=1))
     await world.photos.insert(photo)
     discard = AsyncMock()
-    record = DeadLetterRecorder(
+    recorder = DeadLetterRecorder(
         dead_letters=FakeDeadLetters(),
         photos=world.photos,
         remove_dead_messages=Queues().remove,
         metrics=world.metrics,
         discard=discard,
     )
-    await record(
+    await recorder(
         Delivery(
             body=SECRET.encode(),
             headers=died(),
@@ -141,12 +143,12 @@ async def test_dead_letter_that_arrives_after_an_erasure_is_discarded(world: Wor
     discard.assert_awaited_once_with(await world.photos.get(photo.id))
 
 
-async def test_periodic_task_erases_old_cases_and_removes_their_messages(world: World) -> None:
+async def test_periodic_task_erases_old_records_and_removes_their_messages(world: World) -> None:
     store, queues = FakeDeadLetters(), Queues()
     stages = ("processed_images.removed", NOTIFY, NOTIFY)
     orphaned, old, recent = [await _failed_webhook(world, stage) for stage in stages]
-    for _, case in (orphaned, old, recent):
-        await store.file(case)
+    for _, record in (orphaned, old, recent):
+        await store.file(record)
     for photo, _ in (orphaned, old):
         world.entomb(photo.id)
     task = DeletedTexts(
@@ -155,7 +157,7 @@ async def test_periodic_task_erases_old_cases_and_removes_their_messages(world: 
         remove_dead_messages=queues.remove,
     )
     assert await task(asyncio.Event()) == 2
-    assert [SECRET in repr(case) for case in store.cases.values()] == [False, False, True]
+    assert [SECRET in repr(record) for record in store.records.values()] == [False, False, True]
     assert queues.removed == {old[1].id}
     await store.erase([recent[0].id], utc_now())
     await task(asyncio.Event())
@@ -180,19 +182,19 @@ def _task(world: World, store: FakeDeadLetters, queues: Queues) -> DeletedTexts:
 
 
 async def test_stopped_scan_is_repeated_by_the_next_call(world: World) -> None:
-    store, queues, (photo, case) = FakeDeadLetters(), Queues(), await _failed_webhook(world)
-    await store.file(case)
+    store, queues, (photo, record) = FakeDeadLetters(), Queues(), await _failed_webhook(world)
+    await store.file(record)
     world.entomb(photo.id)
     task, stop = _task(world, store, queues), asyncio.Event()
     stop.set()
     assert await task(stop) == 0
     assert await task(asyncio.Event()) == 1
-    assert queues.removed == {case.id}
+    assert queues.removed == {record.id}
 
 
 async def test_no_message_is_removed_after_a_stop(world: World) -> None:
-    store, queues, (photo, case) = FakeDeadLetters(), Queues(), await _failed_webhook(world)
-    await store.file(case)
+    store, queues, (photo, record) = FakeDeadLetters(), Queues(), await _failed_webhook(world)
+    await store.file(record)
     task, stop = _task(world, store, queues), asyncio.Event()
     await task(stop)
     await store.erase([photo.id], utc_now())
@@ -202,15 +204,15 @@ async def test_no_message_is_removed_after_a_stop(world: World) -> None:
 
 
 async def test_next_full_scan_finds_deletions_of_an_earlier_release(world: World) -> None:
-    store, (photo, case) = FakeDeadLetters(), await _failed_webhook(world)
-    await store.file(case)
+    store, (photo, record) = FakeDeadLetters(), await _failed_webhook(world)
+    await store.file(record)
     task, stop = _task(world, store, Queues()), asyncio.Event()
     await task(stop)
     world.entomb(photo.id)
     assert await task(stop) == 0
     task.scanned_at -= 2 * FULL_SCAN_INTERVAL
     assert await task(stop) == 1
-    assert SECRET not in repr(store.cases)
+    assert SECRET not in repr(store.records)
 
 
 async def test_repeated_deletion_publishes_one_event(world: World) -> None:
@@ -229,7 +231,7 @@ async def test_damaged_uploads_are_scanned_again_only_after_a_failed_removal(
     world: World, *, removal_fails: bool
 ) -> None:
     store, photo = FakeDeadLetters(), make_photo()
-    await store.file(make_case(photo, headers=died("unreadable_image")))
+    await store.file(make_dead_letter(photo, headers=died("unreadable_image")))
     await store.erase([photo.id], utc_now() - FULL_SCAN_INTERVAL)
     remove = AsyncMock(side_effect=[BrokerUnavailableError("down"), 1] if removal_fails else [1])
     task = DeletedTexts(dead_letters=store, photos=world.photos, remove_dead_messages=remove)

@@ -15,8 +15,8 @@ from photo_pipeline.domain.messages.dead_letters.attention import (
     MAX_DAMAGED_PER_HOUR,
     MAX_DAMAGED_SHARE,
 )
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseEntry, CaseState
 from photo_pipeline.domain.messages.dead_letters.error_origin import fingerprint
+from photo_pipeline.domain.messages.dead_letters.records import CaseEntry, CaseState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import Origin
@@ -33,7 +33,7 @@ from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.api import api_over
-from support.fakes.dead_letters import FakeDeadLetters, died, make_case
+from support.fakes.dead_letters import FakeDeadLetters, died, make_dead_letter
 from support.paths import ROOT
 from support.pipeline import World, make_photo
 from support.servers.shared_database import separate_database
@@ -64,7 +64,7 @@ async def test_gauge_check_and_counts_agree(
     with separate_database() as url:
         async with open_database(url) as database:
             store = MongoDeadLetters(database)
-            await store.file(make_case(photo, stage=stage, headers=died(code)))
+            await store.file(make_dead_letter(photo, stage=stage, headers=died(code)))
             if is_deleted:
                 await store.erase([photo.id], utc_now())
             task = OpenDeadLetters(store, Names(), [stage], world.metrics)
@@ -83,11 +83,15 @@ async def test_gauge_check_and_counts_agree(
 
 
 async def test_gauge_of_an_unknown_stage_returns_to_zero() -> None:
-    store, metrics, case = FakeDeadLetters(), Metrics(), make_case(make_photo(), stage="caption")
+    store, metrics, record = (
+        FakeDeadLetters(),
+        Metrics(),
+        make_dead_letter(make_photo(), stage="caption"),
+    )
     task = OpenDeadLetters(store, Names(), ["resize"], metrics)
-    await store.file(case)
+    await store.file(record)
     assert await _measure(task, metrics, "caption") == 1
-    await store.close(case.id, CaseEntry(at=utc_now(), action=CaseState.DISCARDED))
+    await store.close(record.id, CaseEntry(at=utc_now(), action=CaseState.DISCARDED))
     assert await _measure(task, metrics, "caption") == 0
 
 
@@ -103,7 +107,7 @@ async def test_missed_event_of_a_deletion_needs_an_operator(world: World) -> Non
     await world.photos.insert(photo)
     world.entomb(photo.id)
     tombstone = await world.photos.get(photo.id)
-    record = DeadLetterRecorder(
+    recorder = DeadLetterRecorder(
         dead_letters=store,
         photos=world.photos,
         remove_dead_messages=AsyncMock(),
@@ -118,7 +122,7 @@ async def test_missed_event_of_a_deletion_needs_an_operator(world: World) -> Non
             redelivered=False,
             routing_key=NOTIFY,
         )
-        await record(delivery)
+        await recorder(delivery)
 
     assert await store.count_open() == 2
     assert (await store.count_needing_operator()).total() == 1
@@ -155,6 +159,6 @@ async def test_check_warns_of_many_damaged_uploads(
     for status in [PhotoStatus.FAILED] * damaged + [PhotoStatus.DONE] * done:
         await photos.insert(photo := make_photo(status=status, finished_at=at))
         if status is PhotoStatus.FAILED:
-            case = make_case(photo, headers=died("unreadable_image"), at=at)
-            await MongoDeadLetters(database).file(case)
+            record = make_dead_letter(photo, headers=died("unreadable_image"), at=at)
+            await MongoDeadLetters(database).file(record)
     assert list(await dead_letter_findings(database)) == ["running: damaged uploads"] * warns

@@ -398,7 +398,7 @@ class RecordRecovery:
         await empty_trash(photo, stores.photos, self.blobs)
         await stores.photos.vectors.remove(photo.id, photo.run)
         await stores.dead_letters.erase([photo.id], utc_now())
-        await stores.erasures.erase_case_files(photo)
+        await stores.erasures.erase_dead_letter_records(photo)
         erasure = Erasure(
             job=NO_JOB,
             by_owner=not is_full_erasure,

@@ -51,7 +51,7 @@ class WorkMessage(Message):
 
     ``attempt`` counts from 1. It is part of the message, because RabbitMQ's own counters differ
     between versions. ``crashes`` counts the child processes that crashed on this photo in this
-    stage. ``replays`` counts replays from the dead letters, so that each failure gets a case file.
+    stage. ``replays`` counts replays from the dead letters, so that each failure gets a record.
     """
 
     v: Literal[1] = 1

@@ -9,7 +9,7 @@ from typing import Final
 import structlog
 from aio_pika.abc import AbstractChannel, AbstractIncomingMessage
 
-from photo_pipeline.domain.messages.dead_letters.case_file import case_id
+from photo_pipeline.domain.messages.dead_letters.records import dead_letter_id
 from photo_pipeline.pipeline.broker.connection import amqp_errors, connected
 from photo_pipeline.pipeline.broker.topology import Names
 
@@ -75,7 +75,7 @@ class DeadLetterQueues:
         found: dict[str, AbstractIncomingMessage] = {}
         async with aclosing(_read(channel, self._names.dead_queue(key))) as messages:
             async for message in messages:
-                id_ = case_id(key, message.message_id, message.body)
+                id_ = dead_letter_id(key, message.message_id, message.body)
                 if id_ in wanted_ids:
                     found[id_] = message
                 if len(found) == len(wanted_ids):

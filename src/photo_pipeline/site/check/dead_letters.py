@@ -7,24 +7,24 @@ from photo_pipeline.domain.messages.dead_letters.attention import (
     DAMAGED_UPLOAD_CODES,
     are_many_damaged,
 )
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseState
+from photo_pipeline.domain.messages.dead_letters.records import CaseState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.runtime.finding import Finding, warning
 from photo_pipeline.storage.mongo.client import Database
-from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
+from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection, MongoDeadLetters
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 
 async def dead_letter_findings(database: Database) -> dict[str, Finding]:
     """Return the warnings by subject. May raise StoreUnavailableError."""
     findings = {
-        "running: dead letters": await _check_open_cases(database),
+        "running: dead letters": await _check_open_dead_letters(database),
         "running: damaged uploads": await _check_damaged_uploads(database),
     }
     return {subject: finding for subject, finding in findings.items() if finding}
 
 
-async def _check_open_cases(database: Database) -> Finding | None:
+async def _check_open_dead_letters(database: Database) -> Finding | None:
     count_by_cause = Counter[str]()
     for kind, count in (await MongoDeadLetters(database).count_needing_operator()).items():
         count_by_cause[f"{kind.code} in {kind.stage}"] += count
@@ -38,7 +38,7 @@ async def _check_open_cases(database: Database) -> Finding | None:
 async def _check_damaged_uploads(database: Database) -> Finding | None:
     now = utc_now()
     hour_ago = now - timedelta(hours=1)
-    recent = CaseSelection(state=CaseState.OPEN, filed_since=hour_ago)
+    recent = DeadLetterSelection(state=CaseState.OPEN, filed_since=hour_ago)
     groups = await MongoDeadLetters(database).groups(recent)
     damaged = sum(each.count for each in groups if each.latest.error.code in DAMAGED_UPLOAD_CODES)
     if not damaged:

@@ -26,7 +26,7 @@ from photo_pipeline.pipeline.outbox import dispatch, start_background
 from photo_pipeline.reconcile.outbox import flush_outbox
 from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 from support.api import Client
-from support.fakes.dead_letters import FakeDeadLetters, make_case
+from support.fakes.dead_letters import FakeDeadLetters, make_dead_letter
 from support.fakes.faults import FaultInjector, Meanwhile
 from support.pipeline import WAYS, Tiny, World, make_photo, tiny_stage
 from support.waiting import DEADLINE_S
@@ -332,9 +332,9 @@ async def test_replayed_run_keeps_a_blocked_photo_held(client: Client, world: Wo
     await world.blocklist.put([listed_picture(None, HASH, label="spam", by="ada", at=utc_now())])
     world.failures["late"].append(UnreadableImageError("broken"))
     photo = await _upload(world, _preset(Gate.OFF))
-    case = make_case(photo, stage="late")
-    await client.app[SERVICES].stores.dead_letters.file(case)
-    assert (await client.post(f"/dead/{case.id}/replay")).status == 202
+    record = make_dead_letter(photo, stage="late")
+    await client.app[SERVICES].stores.dead_letters.file(record)
+    assert (await client.post(f"/dead/{record.id}/replay")).status == 202
     assert await _get(client, photo) == 403
 
 
@@ -349,10 +349,10 @@ async def test_replayed_event_shows_a_rejected_photo_as_held(
     monkeypatch.setattr(world.publisher, "resend", resend, raising=False)
     photo = await _upload(world, _preset())
     event = outcome_event(photo)
-    case = make_case(photo, stage="processed_images.notify", body=event.encode())
-    await client.app[SERVICES].stores.dead_letters.file(case)
+    record = make_dead_letter(photo, stage="processed_images.notify", body=event.encode())
+    await client.app[SERVICES].stores.dead_letters.file(record)
     await _decide(client, photo, "reject")
-    assert (await client.post(f"/dead/{case.id}/replay")).status == 202
+    assert (await client.post(f"/dead/{record.id}/replay")).status == 202
     ((event_id, shown),) = [(each["event_id"], each["photo"]) for each in sent]
     assert event_id == event.event_id
     assert (shown["moderation"]["verdict"], shown["renditions"]) == ("rejected", [])

@@ -8,7 +8,7 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES
 from support.api import api_over
-from support.fakes.dead_letters import make_case
+from support.fakes.dead_letters import make_dead_letter
 from support.fakes.stores import FakeSessions
 from support.pipeline import World, make_photo
 
@@ -34,7 +34,7 @@ async def test_counts_are_filtered_by_scope(
     app = api_over(world, access=AccessControl(sessions=FakeSessions(), keyring=keyring))
     for _ in range(2):
         await world.photos.insert(make_photo())
-    await app[SERVICES].stores.dead_letters.file(make_case(make_photo()))
+    await app[SERVICES].stores.dead_letters.file(make_dead_letter(make_photo()))
     async with TestClient(TestServer(app)) as client:
         response = await client.get("/counts", headers={"X-API-Key": key})
         body = await response.json()

@@ -6,7 +6,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.rules.changes import photo_deleted
 from support.api import api_over
-from support.fakes.dead_letters import make_case
+from support.fakes.dead_letters import make_dead_letter
 from support.pipeline import World, make_photo
 
 
@@ -17,7 +17,7 @@ async def test_dead_letters_list_their_uploaders(world: World) -> None:
     photos += [make_photo(uploaded_by="shop"), make_photo()]
     for photo in photos:
         await world.photos.insert(photo)
-        await app[SERVICES].stores.dead_letters.file(make_case(photo))
+        await app[SERVICES].stores.dead_letters.file(make_dead_letter(photo))
     deleted = photos[0]
     await world.photos.apply(deleted.id, 1, photo_deleted(deleted, at=utc_now()))
     async with TestClient(TestServer(app)) as client:

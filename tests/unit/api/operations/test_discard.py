@@ -7,10 +7,10 @@ from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.endpoints.dead_letters import discard
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseState
+from photo_pipeline.domain.messages.dead_letters.records import CaseState
 from photo_pipeline.domain.photo import utc_now
 from support.api import api_over
-from support.fakes.dead_letters import died, make_case
+from support.fakes.dead_letters import died, make_dead_letter
 from support.pipeline import World, make_photo
 
 
@@ -19,10 +19,10 @@ async def test_a_group_is_discarded_oldest_first(monkeypatch: pytest.MonkeyPatch
     app = api_over(World())
     store = app[SERVICES].stores.dead_letters
     times = [utc_now() + timedelta(seconds=number) for number in range(3)]
-    group = [make_case(make_photo(), at=at) for at in times]
-    other = make_case(make_photo(), headers=died("another_error"))
-    for case in (*group, other):
-        await store.file(case)
+    group = [make_dead_letter(make_photo(), at=at) for at in times]
+    other = make_dead_letter(make_photo(), headers=died("another_error"))
+    for record in (*group, other):
+        await store.file(record)
     discarded: list[str] = []
     async with TestClient(TestServer(app)) as client:
         for more in (True, False):
@@ -31,17 +31,17 @@ async def test_a_group_is_discarded_oldest_first(monkeypatch: pytest.MonkeyPatch
                 result = await response.json()
             assert result["more"] is more
             discarded += result["discarded"]
-    assert discarded == [case.id for case in group]
-    assert {(await store.get(case.id)).state for case in group} == {CaseState.DISCARDED}
+    assert discarded == [record.id for record in group]
+    assert {(await store.get(record.id)).state for record in group} == {CaseState.DISCARDED}
     assert (await store.get(other.id)).state is CaseState.OPEN
 
 
 async def test_only_the_named_dead_letters_are_discarded() -> None:
     app = api_over(World())
     store = app[SERVICES].stores.dead_letters
-    first, second, later = (make_case(make_photo()) for _ in range(3))
-    for case in (first, second, later):
-        await store.file(case)
+    first, second, later = (make_dead_letter(make_photo()) for _ in range(3))
+    for record in (first, second, later):
+        await store.file(record)
     async with TestClient(TestServer(app)) as client:
         body = {"ids": [first.id, second.id, "unknown"]}
         async with client.post("/dead/discard", json=body) as response:

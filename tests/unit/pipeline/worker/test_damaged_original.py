@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 from PIL import Image
 
-from photo_pipeline.domain.messages.dead_letters.attention import CaseKind
+from photo_pipeline.domain.messages.dead_letters.attention import DeadLetterKind
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.runs.job import Result
 from photo_pipeline.domain.rules.sizes.on_demand import Size, sized_picture
@@ -32,8 +32,10 @@ async def assert_refused(world: World, client: Client, before, pictures: dict[st
         async with client.get(f"/photos/{photo.id}/{rendition.name}") as response:
             assert await response.read() == pictures[rendition.key]
     assert sum(map(len, world.publisher.dead.values())) == 1
-    case = CaseKind(stage="first", code=photo.error.code, is_erased=False, is_deletion_event=False)
-    assert case.needs_operator
+    record = DeadLetterKind(
+        stage="first", code=photo.error.code, is_erased=False, is_deletion_event=False
+    )
+    assert record.needs_operator
 
 
 @pytest.mark.parametrize("data", [b"", b"pho", b"ph\0\0o"], ids=["empty", "truncated", "zeros"])

@@ -35,7 +35,7 @@ from photo_pipeline.imaging.views import Views
 from photo_pipeline.pipeline.stages import detect
 from photo_pipeline.pipeline.worker.sandbox.responses import decode_output, encode_output
 from support.api import SETTINGS, Client, api_over
-from support.fakes.dead_letters import make_case
+from support.fakes.dead_letters import make_dead_letter
 from support.pictures import save
 from support.pipeline import FUSED, World, tiny_stage
 
@@ -210,8 +210,8 @@ async def test_failed_check_publishes_nothing_and_cannot_be_skipped(site: Site) 
     assert not site.photo.public
 
     (letter,) = site.world.publisher.dead["vision"]
-    case = make_case(stage="vision", body=letter.body, headers=letter.headers)
-    replay = decide(case, site.photo, at=utc_now())
+    record = make_dead_letter(stage="vision", body=letter.body, headers=letter.headers)
+    replay = decide(record, site.photo, at=utc_now())
     await site.world.photos.apply(site.id, site.photo.run, replay.change)
     site.world._send(site.photo)
     await site.assert_run_holds()

@@ -1,4 +1,4 @@
-"""Discard dead letters: close their records (cases), then remove the messages from RabbitMQ."""
+"""Discard dead letters: close their records, then remove the messages from RabbitMQ."""
 
 from typing import Annotated, Final, Self
 
@@ -13,12 +13,12 @@ from photo_pipeline.api.contract.parts import OPERATION, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.dead_letters import documents
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseEntry, CaseState
+from photo_pipeline.domain.messages.dead_letters.records import CaseEntry, CaseState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.pipeline.outbox import remove_messages
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import read_body
-from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
+from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection
 
 log = structlog.get_logger()
 
@@ -53,10 +53,10 @@ async def discard_dead_letter(request: web.Request) -> web.Response:
     """Discard one dead letter."""
     services = request.app[SERVICES]
     entry = CaseEntry(at=utc_now(), action=CaseState.DISCARDED)
-    case = await services.stores.dead_letters.close(request.match_info["id"], entry)
-    log.info("dead_letter.discarded", id=case.id, photo_id=case.photo_id, stage=case.stage)
-    await remove_messages([case], services.remove_dead_messages)
-    return json_response(documents.file_document(case))
+    record = await services.stores.dead_letters.close(request.match_info["id"], entry)
+    log.info("dead_letter.discarded", id=record.id, photo_id=record.photo_id, stage=record.stage)
+    await remove_messages([record], services.remove_dead_messages)
+    return json_response(documents.file_document(record))
 
 
 @Endpoint("POST /dead/discard", OPERATE, OPERATION)
@@ -65,20 +65,20 @@ async def discard_dead_letters(request: web.Request) -> web.Response:
     body = await read_body(request, DiscardBody, limit=MAX_BODY_BYTES)
     services = request.app[SERVICES]
     store = services.stores.dead_letters
-    case_ids = list(body.ids)
+    dead_letter_ids = list(body.ids)
     if body.fingerprint:
-        selection = CaseSelection(state=CaseState.OPEN, fingerprint=body.fingerprint)
+        selection = DeadLetterSelection(state=CaseState.OPEN, fingerprint=body.fingerprint)
         # The oldest messages are at the head of their queue, where a scan begins.
-        async for case in store.oldest(selection):
-            case_ids.append(case.id)
-            if len(case_ids) > MAX_DISCARDED:  # one extra case shows that there are more
+        async for record in store.oldest(selection):
+            dead_letter_ids.append(record.id)
+            if len(dead_letter_ids) > MAX_DISCARDED:  # one extra record shows that there are more
                 break
     entry = CaseEntry(at=utc_now(), action=CaseState.DISCARDED)
-    closed_cases = await store.close_all(case_ids[:MAX_DISCARDED], entry)
-    log.info("dead_letters.discarded", fingerprint=body.fingerprint, count=len(closed_cases))
-    await remove_messages(closed_cases, services.remove_dead_messages)
-    closed_ids = [case.id for case in closed_cases]
-    return json_response(Discarded(discarded=closed_ids, more=len(case_ids) > MAX_DISCARDED))
+    closed_records = await store.close_all(dead_letter_ids[:MAX_DISCARDED], entry)
+    log.info("dead_letters.discarded", fingerprint=body.fingerprint, count=len(closed_records))
+    await remove_messages(closed_records, services.remove_dead_messages)
+    closed_ids = [record.id for record in closed_records]
+    return json_response(Discarded(discarded=closed_ids, more=len(dead_letter_ids) > MAX_DISCARDED))
 
 
 API_DOCS[discard_dead_letter] = EndpointDoc(

@@ -10,17 +10,24 @@ from pydantic import BaseModel, Field
 from pydantic_core import to_json
 
 from photo_pipeline.api.contract.parts import EXAMPLES, in_path, optional_flag
-from photo_pipeline.domain.messages.dead_letters import case_file
+from photo_pipeline.domain.messages.dead_letters.records import (
+    CaseEntry,
+    CaseError,
+    CaseState,
+    DeadLetterRecord,
+    PhotoFacts,
+    RecordedMessage,
+)
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.views.document import BATCH_MEANS, FOLDER_MEANS, UPLOADED_BY_MEANS
 from photo_pipeline.storage.estimates import EXACT_UP_TO, any_estimated
-from photo_pipeline.storage.mongo.events.dead_letters import CaseGroup
+from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterRecordGroup
 
 MAX_UPLOADERS: Final = 20  # listed per group
 
-_CASE: Final = EXAMPLES["getDeadLetter 200"]
-ID: Final = in_path("id", "The dead letter's id, from the list.", _CASE["id"])
-GROUP: Final = {"fingerprint": _CASE["fingerprint"]}  # an example of a request body
+_EXAMPLE: Final = EXAMPLES["getDeadLetter 200"]
+ID: Final = in_path("id", "The dead letter's id, from the list.", _EXAMPLE["id"])
+GROUP: Final = {"fingerprint": _EXAMPLE["fingerprint"]}  # an example of a request body
 
 
 class DeadLetterError(BaseModel):
@@ -35,7 +42,7 @@ class DeadLetter(BaseModel):
     """A dead letter in the list, with the origin of its photo."""
 
     id: str = Field(description="The dead letter's id.")
-    state: case_file.CaseState
+    state: CaseState
     stage: str = Field(description="The stage, or `processed_images.NAME` for a subscriber.")
     fingerprint: str = Field(description="Equal for failures with the same cause.")
     photo_id: str | None = Field(description="Null if the message names no photo.")
@@ -97,19 +104,19 @@ class DeadLetterFile(BaseModel):
     """The record of a dead letter; ``photo`` shows the photo's state at ``filed_at``."""
 
     id: str = Field(description="The dead letter's id.")
-    state: case_file.CaseState
+    state: CaseState
     stage: str = Field(description="The stage, or `processed_images.NAME` for a subscriber.")
     fingerprint: str = Field(description="Equal for failures with the same cause.")
     photo_id: str | None = Field(description="Null if the message names no photo.")
-    error: case_file.CaseError
+    error: CaseError
     attempts: int | None = Field(description="How many attempts were made.")
     worker: str | None = Field(description="The process of the last attempt.")
     version: str | None = Field(description="The version of that process.")
     died_at: datetime = Field(description="When the last attempt failed.")
     filed_at: datetime = Field(description="When the dead letter was recorded.")
-    photo: case_file.PhotoFacts | None = Field(description="The photo at `filed_at`.")
+    photo: PhotoFacts | None = Field(description="The photo at `filed_at`.")
     message: DeadMessage
-    history: list[case_file.CaseEntry] = Field(description="Replays and discards.")
+    history: list[CaseEntry] = Field(description="Replays and discards.")
     erased_at: datetime | None = Field(
         None,
         description="When the message was cleared because the photo was deleted.",
@@ -117,21 +124,21 @@ class DeadLetterFile(BaseModel):
     )
 
 
-def letter_document(case: case_file.CaseFile, photo: Photo | None) -> DeadLetter:
-    """Return the list item for *case*, the stored record of a dead letter."""
+def letter_document(record: DeadLetterRecord, photo: Photo | None) -> DeadLetter:
+    """Return the list item for the *record* of a dead letter."""
     # Read these fields from the photo itself, so that erasing the photo also removes them here.
     from_photo = {"uploaded_by", "owner", "folder", "batch", "metadata"}
-    from_case = set(DeadLetter.model_fields) - {"filename", "error", *from_photo}
+    from_record = set(DeadLetter.model_fields) - {"filename", "error", *from_photo}
     photo_fields = {name: getattr(photo, name) for name in from_photo} if photo else {}
     return DeadLetter(
-        **case.model_dump(include=from_case),
+        **record.model_dump(include=from_record),
         **photo_fields,
-        filename=case.photo.filename if case.photo else None,
-        error=_error(case),
+        filename=record.photo.filename if record.photo else None,
+        error=_error(record),
     )
 
 
-def group_document(group: CaseGroup) -> DeadLetterGroup:
+def group_document(group: DeadLetterRecordGroup) -> DeadLetterGroup:
     counts = group.uploaders  # the number of photos by uploader
     # The uploaders with the most photos come first. Ties are sorted by name, with None last.
     ranked = sorted(counts, key=lambda name: (-counts[name], name is None, name))
@@ -148,17 +155,17 @@ def group_document(group: CaseGroup) -> DeadLetterGroup:
     )
 
 
-def file_document(case: case_file.CaseFile) -> DeadLetterFile:
+def file_document(record: DeadLetterRecord) -> DeadLetterFile:
     return DeadLetterFile.model_validate(
-        {**dict(case), "message": _message(case.message), "history": list(case.history)}
+        {**dict(record), "message": _message(record.message), "history": list(record.history)}
     )
 
 
-def _error(case: case_file.CaseFile) -> DeadLetterError:
-    return DeadLetterError.model_validate(case.error.model_dump())
+def _error(record: DeadLetterRecord) -> DeadLetterError:
+    return DeadLetterError.model_validate(record.error.model_dump())
 
 
-def _message(message: case_file.CaseMessage) -> DeadMessage:
+def _message(message: RecordedMessage) -> DeadMessage:
     encoding, body = _decode_body(message.body)
     return DeadMessage(
         id=message.id, bytes=message.bytes, encoding=encoding, body=body, headers=message.headers

@@ -1,4 +1,4 @@
-"""List dead letters and their groups from their records (cases) in MongoDB."""
+"""List dead letters and their groups from their records in MongoDB."""
 
 from functools import partial
 from typing import Annotated, Final
@@ -14,10 +14,10 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.dead_letters import documents
 from photo_pipeline.api.http import paging
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseState
+from photo_pipeline.domain.messages.dead_letters.records import CaseState
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import OneOf, Several, matching, read_query
-from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
+from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection
 
 _ANY_STATE: Final = "any"
 _NAME: Final = matching(r"[\w.-]{1,100}", "a name of at most 100 characters")
@@ -55,7 +55,7 @@ class DeadLetterPage(BaseModel):
 async def list_dead_letters(request: web.Request) -> web.Response:
     """List dead letters."""
     query = read_query(request, DeadLetterQuery)
-    selection = CaseSelection(
+    selection = DeadLetterSelection(
         state=None if _ANY_STATE in query.state else tuple(map(CaseState, query.state)),
         stage=query.stage or None,
         fingerprint=query.fingerprint or None,
@@ -65,16 +65,19 @@ async def list_dead_letters(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     store = services.stores.dead_letters
     read = partial(store.page, selection)
-    cases, cursor = await paging.read_page(
-        read, query.limit, lambda case: paging.time_cursor(case.filed_at, case.id)
+    records, cursor = await paging.read_page(
+        read, query.limit, lambda record: paging.time_cursor(record.filed_at, record.id)
     )
     # Read the groups after the page, so that their counts include every item of the page.
     groups = await store.groups(selection) if selection.before is None else []
-    photo_ids = {case.photo_id for case in cases if case.photo_id}
+    photo_ids = {record.photo_id for record in records if record.photo_id}
     photos = {photo.id: photo for photo in await services.stores.photos.get_all(list(photo_ids))}
     page = DeadLetterPage(
         groups=[documents.group_document(group) for group in groups],
-        items=[documents.letter_document(case, photos.get(case.photo_id or "")) for case in cases],
+        items=[
+            documents.letter_document(record, photos.get(record.photo_id or ""))
+            for record in records
+        ],
         next_cursor=cursor,
     )
     return paging.page_response(request, "/dead", page, cursor)
@@ -83,8 +86,8 @@ async def list_dead_letters(request: web.Request) -> web.Response:
 @Endpoint("GET /dead/{id}", OPERATE, OPERATION)
 async def get_dead_letter(request: web.Request) -> web.Response:
     """Read one dead letter."""
-    case = await request.app[SERVICES].stores.dead_letters.get(request.match_info["id"])
-    return json_response(documents.file_document(case), headers={hdrs.CACHE_CONTROL: "no-cache"})
+    record = await request.app[SERVICES].stores.dead_letters.get(request.match_info["id"])
+    return json_response(documents.file_document(record), headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 
 API_DOCS[list_dead_letters] = EndpointDoc(

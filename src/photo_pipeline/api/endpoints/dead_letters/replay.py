@@ -1,7 +1,7 @@
-"""Replay dead letters. Each has a record in MongoDB (its case) and a message in RabbitMQ.
+"""Replay dead letters. Each has a record in MongoDB and a message in RabbitMQ.
 
-The order matters: first persist the effects of the replay, then close the case, then remove the
-message from RabbitMQ. A crash in between leaves an open case or a leftover message, and loses
+The order matters: first persist the effects of the replay, then close the record, then remove the
+message from RabbitMQ. A crash in between leaves an open record or a leftover message, and loses
 nothing.
 """
 
@@ -22,14 +22,18 @@ from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.domain.messages.amqp_headers import RECEIVER, RepeatHeaders
 from photo_pipeline.domain.messages.bodies import deletion_event
 from photo_pipeline.domain.messages.dead_letters import replay
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseEntry, CaseFile, CaseState
+from photo_pipeline.domain.messages.dead_letters.records import (
+    CaseEntry,
+    CaseState,
+    DeadLetterRecord,
+)
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.trace_context import trace_of
 from photo_pipeline.domain.views.document import status_document
 from photo_pipeline.pipeline.outbox import remove_messages
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import BODY_BYTES, read_body
-from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection
+from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection
 from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 from photo_pipeline.storage.photos import find_photo
 
@@ -70,8 +74,8 @@ class Replayed(BaseModel):
 async def replay_dead_letter(request: web.Request) -> web.Response:
     """Replay one dead letter."""
     services = request.app[SERVICES]
-    case = await services.stores.dead_letters.get(request.match_info["id"])
-    replayed = await _replay_and_close(services, case)
+    record = await services.stores.dead_letters.get(request.match_info["id"])
+    replayed = await _replay_and_close(services, record)
     await remove_messages([replayed], services.remove_dead_messages)
     return json_response(documents.file_document(replayed), status=202)
 
@@ -81,48 +85,48 @@ async def replay_dead_letters(request: web.Request) -> web.Response:
     """Replay a group of dead letters."""
     body = await read_body(request, ReplayBody)
     services = request.app[SERVICES]
-    selection = CaseSelection(state=CaseState.OPEN, fingerprint=body.fingerprint)
+    selection = DeadLetterSelection(state=CaseState.OPEN, fingerprint=body.fingerprint)
     if body.dry_run:
         trial = await dry_run(services, selection)
         return json_response(Replayed(replayed=[], refused=[], more=False, trial=trial))
     return json_response(await _replay_all(services, selection), status=202)
 
 
-async def _replay_all(services: Services, selection: CaseSelection) -> Replayed:
-    replayed: list[CaseFile] = []
+async def _replay_all(services: Services, selection: DeadLetterSelection) -> Replayed:
+    replayed: list[DeadLetterRecord] = []
     refused: list[RefusedReplay] = []
     more = False
     try:
-        async for case in services.stores.dead_letters.oldest(selection):
+        async for record in services.stores.dead_letters.oldest(selection):
             if len(replayed) == MAX_REPLAYS:
                 more = True
                 break
             try:
-                replayed.append(await _replay_and_close(services, case))
+                replayed.append(await _replay_and_close(services, record))
             except errors.PermanentError as error:
-                refused.append(RefusedReplay(id=case.id, code=error.code, detail=error.message))
+                refused.append(RefusedReplay(id=record.id, code=error.code, detail=error.message))
     finally:
         await remove_messages(replayed, services.remove_dead_messages)
     return Replayed(
-        replayed=[case.id for case in replayed], refused=refused[:MAX_REFUSALS], more=more
+        replayed=[record.id for record in replayed], refused=refused[:MAX_REFUSALS], more=more
     )
 
 
-async def _replay_and_close(services: Services, case: CaseFile) -> CaseFile:
-    run = await _restart(services, case)
+async def _replay_and_close(services: Services, record: DeadLetterRecord) -> DeadLetterRecord:
+    run = await _restart(services, record)
     entry = CaseEntry(at=utc_now(), action=CaseState.REPLAYED, run=run)
-    log.info("dead_letter.replayed", id=case.id, photo_id=case.photo_id, stage=case.stage)
-    return await services.stores.dead_letters.close(case.id, entry)
+    log.info("dead_letter.replayed", id=record.id, photo_id=record.photo_id, stage=record.stage)
+    return await services.stores.dead_letters.close(record.id, entry)
 
 
-async def _restart(services: Services, case: CaseFile) -> int | None:
+async def _restart(services: Services, record: DeadLetterRecord) -> int | None:
     """Start a run or publish the message again. Return the run's number, or None for an event."""
     while True:  # retry if another request changes the photo between the read and the update
-        stored_photo = await find_photo(services.stores.photos, case.photo_id)
+        stored_photo = await find_photo(services.stores.photos, record.photo_id)
         blocklist_label = (
             await label_to_hold(stored_photo, services.stores.blocklist) if stored_photo else None
         )
-        match replay.decide(case, stored_photo, blocklist_label=blocklist_label, at=utc_now()):
+        match replay.decide(record, stored_photo, blocklist_label=blocklist_label, at=utc_now()):
             case replay.RunAgain(photo, change):
                 result = await services.stores.photos.apply(photo.id, photo.run, change)
                 if not result.applied:
@@ -133,31 +137,34 @@ async def _restart(services: Services, case: CaseFile) -> int | None:
                 await services.publisher.work(message, trace=photo.trace)
                 return photo.run
             case replay.NotifyAgain(event):
-                body = case.message.body
+                body = record.message.body
                 if stored_photo and (stored_photo.held or stored_photo.private):
                     # The old event may show pictures that are now hidden.
                     document = status_document(stored_photo, services.publisher.public_url)
                     body = event.model_copy(update={"photo": document}).encode()
-                await _publish_again(services, case, event.event_id, body)
+                await _publish_again(services, record, event.event_id, body)
                 return None
             case replay.NotifyDeletion(photo):
                 event = deletion_event(photo, services.publisher.public_url)
-                await _publish_again(services, case, event.event_id, event.encode())
+                await _publish_again(services, record, event.event_id, event.encode())
                 return None
 
 
-async def _publish_again(services: Services, case: CaseFile, event_id: str, body: bytes) -> None:
-    receiver = case.message.headers.get(RECEIVER)  # set if only one webhook has failed
+async def _publish_again(
+    services: Services, record: DeadLetterRecord, event_id: str, body: bytes
+) -> None:
+    receiver = record.message.headers.get(RECEIVER)  # set if only one webhook has failed
     await services.publisher.resend(
         body,
-        key=case.stage,
-        # Case ids derive from message ids. Use a new id, so that another failure opens a new case.
-        message_id=f"{event_id}:{case.id}",
-        photo_id=case.photo_id,
+        key=record.stage,
+        # A record's id derives from the message id. With a new id, another failure gets a new
+        # record.
+        message_id=f"{event_id}:{record.id}",
+        photo_id=record.photo_id,
         headers=RepeatHeaders(
             attempt=1,
             receiver=receiver if isinstance(receiver, str) else None,
-            **trace_of(case.message.headers).headers(),
+            **trace_of(record.message.headers).headers(),
         ).encode(),
     )
 

@@ -87,12 +87,12 @@ async def _count(services: Services) -> _AllCounts:
         photos = await services.stores.photos.counts.by_status()
         return _AllCounts(photos)
     counts = services.all_stores.photos.counts
-    cases = services.stores.dead_letters
+    records = services.stores.dead_letters
     photos, review, dead_letters, needs_operator = await asyncio.gather(
         counts.by_status(),
         counts.under_review(),
-        cases.count_open(),
-        cases.count_needing_operator(),
+        records.count_open(),
+        records.count_needing_operator(),
     )
     return _AllCounts(photos, review, dead_letters, needs_operator.total())
 

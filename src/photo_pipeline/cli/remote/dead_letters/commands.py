@@ -6,7 +6,7 @@ from typing import Final
 
 from photo_pipeline.cli.remote.connection import Headers, Json, open_service, read_pages
 from photo_pipeline.cli.remote.dead_letters.tables import (
-    print_case_file,
+    print_dead_letter,
     print_dry_run,
     print_list,
 )
@@ -34,10 +34,12 @@ async def list_dead(
     return 0
 
 
-async def show_dead(case_id: str, *, url: str, as_json: bool, headers: Headers = None) -> int:
+async def show_dead(
+    dead_letter_id: str, *, url: str, as_json: bool, headers: Headers = None
+) -> int:
     async with open_service(url, headers) as service:
-        letter = await service.call("GET", "dead", case_id)
-    show = print_json if as_json else print_case_file
+        letter = await service.call("GET", "dead", dead_letter_id)
+    show = print_json if as_json else print_dead_letter
     show(standard_output(), letter)
     return 0
 

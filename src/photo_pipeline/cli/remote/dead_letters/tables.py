@@ -53,7 +53,7 @@ def print_list(console: Console, page: Json) -> None:
         print_message(console, f"showing the newest {len(rows)}; use --limit for more")
 
 
-def print_case_file(console: Console, letter: Json) -> None:
+def print_dead_letter(console: Console, letter: Json) -> None:
     """Print everything that is recorded about a dead letter."""
     lines = (line for label, value in _labelled_values(letter) for line in _lines(label, value))
     print_parts(console, *lines)

@@ -1,1 +1,1 @@
-"""Dead letters: their case files, error fingerprints and replay."""
+"""Dead letters: their records, error fingerprints and replay."""

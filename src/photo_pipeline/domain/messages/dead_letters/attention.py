@@ -20,8 +20,8 @@ MAX_DAMAGED_SHARE: Final = 0.2
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class CaseKind:
-    """The properties of an open case that decide whether it needs an operator."""
+class DeadLetterKind:
+    """The properties of an open record that decide whether it needs an operator."""
 
     stage: str
     code: str
@@ -32,7 +32,7 @@ class CaseKind:
     def needs_operator(self) -> bool:
         if self.code in DAMAGED_UPLOAD_CODES:
             return False
-        # A deletion makes a case obsolete, unless a subscriber has missed that very deletion.
+        # A deletion makes a record obsolete, unless a subscriber has missed that very deletion.
         return self.is_deletion_event or not self.is_erased
 
 
@@ -41,5 +41,5 @@ def are_many_damaged(damaged: int, photos: int) -> bool:
     return damaged > MAX_DAMAGED_PER_HOUR and damaged > MAX_DAMAGED_SHARE * photos
 
 
-def needing_operator(counts: Mapping[CaseKind, int]) -> Counter[CaseKind]:
+def needing_operator(counts: Mapping[DeadLetterKind, int]) -> Counter[DeadLetterKind]:
     return Counter({kind: count for kind, count in counts.items() if kind.needs_operator})

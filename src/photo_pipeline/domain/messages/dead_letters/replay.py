@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from photo_pipeline.domain.messages.bodies import OutcomeEvent, WorkMessage
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseFile, CaseState
+from photo_pipeline.domain.messages.dead_letters.records import CaseState, DeadLetterRecord
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.changes import Change
 from photo_pipeline.domain.rules.runs.replacing import with_candidate
@@ -53,28 +53,34 @@ Replay = RunAgain | SendAgain | NotifyAgain | NotifyDeletion
 
 
 def decide(
-    case: CaseFile, photo: Photo | None, *, blocklist_label: str | None = None, at: datetime
+    record: DeadLetterRecord,
+    photo: Photo | None,
+    *,
+    blocklist_label: str | None = None,
+    at: datetime,
 ) -> Replay:
-    """Return how to replay *case*; *photo* is None if it does not exist.
+    """Return how to replay *record*; *photo* is None if it does not exist.
 
     *blocklist_label* names a matching blocklist entry, which blocks the photo in a new run. Raises
     DeadLetterClosedError, NotReplayableError or DeadLetterObsoleteError.
     """
-    if case.state is not CaseState.OPEN:
-        raise DeadLetterClosedError(f"the dead letter was already {case.state}")
-    if photo is not None and is_of_deletion(case, photo):
+    if record.state is not CaseState.OPEN:
+        raise DeadLetterClosedError(f"the dead letter was already {record.state}")
+    if photo is not None and is_of_deletion(record, photo):
         return NotifyDeletion(photo)
-    if case.erased_at is not None:
+    if record.erased_at is not None:
         raise DeadLetterObsoleteError("the photo was deleted")
-    if case.message.bytes > len(case.message.body):
+    if record.message.bytes > len(record.message.body):
         raise NotReplayableError("the message was too long to be stored completely")
-    kind = WorkMessage if is_of_stage(case) else OutcomeEvent
+    kind = WorkMessage if is_of_stage(record) else OutcomeEvent
     try:
-        message = kind.decode(case.message.body)
+        message = kind.decode(record.message.body)
     except MalformedMessageError as error:
         raise NotReplayableError(f"the message cannot be parsed: {error.message}") from error
-    if isinstance(message, WorkMessage) and message.stage != case.stage:
-        raise NotReplayableError(f"the message is for stage {message.stage!r}, not {case.stage!r}")
+    if isinstance(message, WorkMessage) and message.stage != record.stage:
+        raise NotReplayableError(
+            f"the message is for stage {message.stage!r}, not {record.stage!r}"
+        )
     if photo is None:
         raise DeadLetterObsoleteError("the photo does not exist")
     if photo.status is PhotoStatus.DELETED:
@@ -85,26 +91,26 @@ def decide(
     return _decide_for_stage(message, with_candidate(photo), blocklist_label, at)
 
 
-def is_of_stage(case: CaseFile) -> bool:
-    return "." not in case.stage  # a subscriber's dead letter has `processed_images.NAME` here
+def is_of_stage(record: DeadLetterRecord) -> bool:
+    return "." not in record.stage  # a subscriber's dead letter has `processed_images.NAME` here
 
 
-def is_of_run_before(case: CaseFile, run: int) -> bool:
+def is_of_run_before(record: DeadLetterRecord, run: int) -> bool:
     """Return whether the dead letter is a stage's message from a run before *run*."""
-    if not is_of_stage(case):
+    if not is_of_stage(record):
         return False
-    if case.erased_at is not None:  # the photo was in the trash, and the message is lost
+    if record.erased_at is not None:  # the photo was in the trash, and the message is lost
         return run > 1
     try:
-        return WorkMessage.decode(case.message.body).run < run
+        return WorkMessage.decode(record.message.body).run < run
     except MalformedMessageError:
         return False
 
 
-def is_of_deletion(case: CaseFile, photo: Photo) -> bool:
+def is_of_deletion(record: DeadLetterRecord, photo: Photo) -> bool:
     """Return whether the dead letter is the event ``photo.deleted`` of *photo*."""
-    may_be_deletion = photo.status is PhotoStatus.DELETED and not is_of_stage(case)
-    return may_be_deletion and bool(re.match(deletion_message_ids(photo), case.message.id or ""))
+    may_be_deletion = photo.status is PhotoStatus.DELETED and not is_of_stage(record)
+    return may_be_deletion and bool(re.match(deletion_message_ids(photo), record.message.id or ""))
 
 
 def deletion_message_ids(tombstone: Photo) -> str:

@@ -1,6 +1,6 @@
-"""Store case files of dead letters in MongoDB.
+"""Store the records of dead letters in MongoDB.
 
-A case file records one dead letter: its message, its error, and what operators did about it. Cases
+A record describes one dead letter: its message, its error, and what operators did about it. Records
 with the same kind of error share an error fingerprint.
 """
 
@@ -15,14 +15,14 @@ from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from photo_pipeline.domain.messages.dead_letters.attention import (
     DAMAGED_UPLOAD_CODES,
-    CaseKind,
+    DeadLetterKind,
     needing_operator,
 )
-from photo_pipeline.domain.messages.dead_letters.case_file import (
+from photo_pipeline.domain.messages.dead_letters.records import (
     ERASED,
     CaseEntry,
-    CaseFile,
     CaseState,
+    DeadLetterRecord,
 )
 from photo_pipeline.errors import UnknownDeadLetterError
 from photo_pipeline.storage import estimates
@@ -32,7 +32,7 @@ from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.queries.paging import read_pages
 
 KEPT: Final = timedelta(days=90)
-"""How long a replayed or discarded case is kept for reference. Open cases never expire."""
+"""How long a replayed or discarded record is kept for reference. Open records never expire."""
 
 MAX_GROUPS: Final = 100  # the most groups that ``groups`` returns
 
@@ -42,7 +42,9 @@ _INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel([("state", ASCENDING), ("filed_at", DESCENDING), ("_id", DESCENDING)]),
     IndexModel([("photo_id", ASCENDING), ("filed_at", DESCENDING), ("_id", DESCENDING)]),
     IndexModel("erased_at", sparse=True),
-    IndexModel(["error.code", "state", "stage", "erased_at", "is_deletion_event"]),  # CaseKind
+    IndexModel(
+        ["error.code", "state", "stage", "erased_at", "is_deletion_event"]
+    ),  # DeadLetterKind
     IndexModel("closed_at", expireAfterSeconds=int(KEPT.total_seconds())),
 )
 _BATCH: Final = 1000
@@ -51,8 +53,8 @@ _OLDEST: Final = [("filed_at", ASCENDING), ("_id", ASCENDING)]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class CaseSelection:
-    """Filters for cases. None matches every case, and a tuple matches any of its values."""
+class DeadLetterSelection:
+    """Filters for records. None matches every record, and a tuple matches any of its values."""
 
     state: CaseState | tuple[CaseState, ...] | None = None
     stage: str | tuple[str, ...] | None = None
@@ -62,23 +64,23 @@ class CaseSelection:
     erased_since: datetime | None = None
     with_erased: bool = True
     with_damaged_uploads: bool = True
-    before: tuple[datetime, str] | None = None  # time and id of the previous page's last case
+    before: tuple[datetime, str] | None = None  # time and id of the previous page's last record
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class CaseGroup:
-    """All cases with one fingerprint."""
+class DeadLetterRecordGroup:
+    """All records with one fingerprint."""
 
     fingerprint: str
     count: int
     first_died_at: datetime
     last_died_at: datetime
-    latest: CaseFile  # the case that was recorded last
-    uploaders: Mapping[str | None, int]  # the number of cases by uploader; None if unknown
+    latest: DeadLetterRecord  # the one that was recorded last
+    uploaders: Mapping[str | None, int]  # the number of records by uploader; None if unknown
 
 
 class MongoDeadLetters:
-    """The store of the case files."""
+    """The records of dead letters."""
 
     def __init__(self, database: Database) -> None:
         self._collection = database["dead_letters"]
@@ -86,22 +88,22 @@ class MongoDeadLetters:
     async def ensure_indexes(self) -> None:
         await client.create_indexes(self._collection, _INDEXES)
 
-    async def file(self, case: CaseFile) -> bool:
-        """Store *case*, unless its id exists; return whether it was stored."""
-        return await client.insert(self._collection, _document(case))
+    async def file(self, record: DeadLetterRecord) -> bool:
+        """Store *record*, unless its id exists; return whether it was stored."""
+        return await client.insert(self._collection, _document(record))
 
-    async def get(self, case_id: str) -> CaseFile:
-        """Return the case or raise UnknownDeadLetterError."""
-        document = await client.find_one(self._collection, {"_id": case_id})
+    async def get(self, dead_letter_id: str) -> DeadLetterRecord:
+        """Return the record or raise UnknownDeadLetterError."""
+        document = await client.find_one(self._collection, {"_id": dead_letter_id})
         if document is None:
-            raise UnknownDeadLetterError(f"no dead letter {case_id}")
-        return _case(document)
+            raise UnknownDeadLetterError(f"no dead letter {dead_letter_id}")
+        return _record(document)
 
-    async def page(self, selection: CaseSelection, limit: int) -> list[CaseFile]:
-        """Return at most *limit* cases, newest first."""
+    async def page(self, selection: DeadLetterSelection, limit: int) -> list[DeadLetterRecord]:
+        """Return at most *limit* records, newest first."""
         matching = _filter(selection)
         found = await client.find_all(self._collection, matching, sort=_NEWEST, limit=limit)
-        return [_case(document) for document in found]
+        return [_record(document) for document in found]
 
     async def count_open(self) -> int:
         query = {"state": CaseState.OPEN}
@@ -109,12 +111,12 @@ class MongoDeadLetters:
             count = await self._collection.count_documents(query, limit=estimates.EXACT_UP_TO + 1)
         return Estimate(count) if count > estimates.EXACT_UP_TO else count
 
-    async def count_needing_operator(self) -> Counter[CaseKind]:
-        """Count the open cases that need an operator, by kind.
+    async def count_needing_operator(self) -> Counter[DeadLetterKind]:
+        """Count the open records that need an operator, by kind.
 
         MongoDB reads only an index, and skips the entries of damaged uploads in it.
         """
-        selection = CaseSelection(state=CaseState.OPEN, with_damaged_uploads=False)
+        selection = DeadLetterSelection(state=CaseState.OPEN, with_damaged_uploads=False)
         kind = {
             "stage": "$stage",
             "code": "$error.code",
@@ -127,68 +129,73 @@ class MongoDeadLetters:
         ]
         with client.mongo_errors():
             groups = await self._collection.aggregate(pipeline).to_list(None)
-        return needing_operator({CaseKind(**group["_id"]): group["count"] for group in groups})
+        return needing_operator(
+            {DeadLetterKind(**group["_id"]): group["count"] for group in groups}
+        )
 
-    async def groups(self, selection: CaseSelection) -> list[CaseGroup]:
-        """Group the cases by fingerprint; return at most MAX_GROUPS groups, largest first.
+    async def groups(self, selection: DeadLetterSelection) -> list[DeadLetterRecordGroup]:
+        """Group the records by fingerprint; return at most MAX_GROUPS groups, largest first.
 
-        Only the newest EXACT_UP_TO cases are grouped. If there are more, each count is an Estimate.
+        Only the newest EXACT_UP_TO records are grouped. With more, each count is an Estimate.
         """
         matching = _filter(selection)
         limit = estimates.EXACT_UP_TO
         pipeline = _grouping_pipeline(matching, limit)
         with client.mongo_errors():
             groups = await self._collection.aggregate(pipeline).to_list(MAX_GROUPS)
-            case_count = sum(group["count"] for group in groups)
-            counted_all = len(groups) < MAX_GROUPS and case_count < limit
+            record_count = sum(group["count"] for group in groups)
+            counted_all = len(groups) < MAX_GROUPS and record_count < limit
             exceeds_limit = False
-            if not counted_all:  # look for one more case beyond the limit
+            if not counted_all:  # look for one more record beyond the limit
                 beyond_limit = await self._collection.count_documents(matching, skip=limit, limit=1)
                 exceeds_limit = beyond_limit > 0
             latest_ids = [group["latest"]["id"] for group in groups]
             cursor = self._collection.find({"_id": {"$in": latest_ids}})
-            case_by_id = {each["_id"]: _case(each) async for each in cursor}
+            record_by_id = {each["_id"]: _record(each) async for each in cursor}
         return [
-            CaseGroup(
+            DeadLetterRecordGroup(
                 fingerprint=group["_id"],
                 count=Estimate(group["count"]) if exceeds_limit else group["count"],
                 first_died_at=group["first_died_at"],
                 last_died_at=group["last_died_at"],
-                latest=case_by_id[group["latest"]["id"]],
+                latest=record_by_id[group["latest"]["id"]],
                 uploaders=_counts(group["uploaders"]),
             )
             for group in groups
-            if group["latest"]["id"] in case_by_id  # unless that case was removed in the meantime
+            if group["latest"]["id"]
+            in record_by_id  # unless that record was removed in the meantime
         ]
 
-    async def oldest(self, selection: CaseSelection) -> AsyncIterator[CaseFile]:
+    async def oldest(self, selection: DeadLetterSelection) -> AsyncIterator[DeadLetterRecord]:
         async for page in read_pages(self._collection, _filter(selection), _OLDEST):
             for document in page:
-                yield _case(document)
+                yield _record(document)
 
-    async def close(self, case_id: str, entry: CaseEntry) -> CaseFile:
-        """Close an open case with *entry*; return the case as stored.
+    async def close(self, dead_letter_id: str, entry: CaseEntry) -> DeadLetterRecord:
+        """Close an open record with *entry*; return the record as stored.
 
-        A closed case does not change. Raises UnknownDeadLetterError.
+        A closed record does not change. Raises UnknownDeadLetterError.
         """
-        open_case = {"_id": case_id, "state": CaseState.OPEN}
-        await client.update_one(self._collection, open_case, _closing(entry))
-        return await self.get(case_id)
+        still_open = {"_id": dead_letter_id, "state": CaseState.OPEN}
+        await client.update_one(self._collection, still_open, _closing(entry))
+        return await self.get(dead_letter_id)
 
-    async def close_all(self, case_ids: Sequence[str], entry: CaseEntry) -> list[CaseFile]:
-        """Close the open cases among *case_ids* with *entry*.
+    async def close_all(
+        self, dead_letter_ids: Sequence[str], entry: CaseEntry
+    ) -> list[DeadLetterRecord]:
+        """Close the open records among *dead_letter_ids* with *entry*.
 
-        Return only the cases that now have the state of *entry*. A concurrent request may have
-        closed some cases with another state.
+        Return only the records that now have the state of *entry*. A concurrent request may have
+        closed some records with another state.
         """
-        by_id = {"_id": {"$in": list(case_ids)}}
+        by_id = {"_id": {"$in": list(dead_letter_ids)}}
         with client.mongo_errors():
             await self._collection.update_many({**by_id, "state": CaseState.OPEN}, _closing(entry))
             found = await self._collection.find({**by_id, "state": entry.action}).to_list(None)
-        return [_case(document) for document in found]
+        return [_record(document) for document in found]
 
     async def erase(self, photo_ids: Sequence[str], at: datetime) -> int:
-        """Clear the cases of these deleted photos, and return how many were not yet cleared.
+        """Clear the records of these deleted photos, and return how many were not yet cleared.
 
         This removes body, headers, error message, traceback and uploader, but keeps the state.
         """
@@ -206,8 +213,8 @@ class MongoDeadLetters:
             result = await self._collection.update_many(intact, [{"$set": erased}])
         return result.modified_count
 
-    async def photo_ids(self, selection: CaseSelection) -> AsyncIterator[list[str]]:
-        """Yield the photo ids of the selected cases, in batches."""
+    async def photo_ids(self, selection: DeadLetterSelection) -> AsyncIterator[list[str]]:
+        """Yield the photo ids of the selected records, in batches."""
         any_id = {"$gt": ""}
         query = {"photo_id": any_id, **_filter(selection)}
         async for page in read_pages(self._collection, query, _OLDEST, ["photo_id"], size=_BATCH):
@@ -215,7 +222,7 @@ class MongoDeadLetters:
 
 
 def _grouping_pipeline(matching: Document, limit: int) -> list[Document]:
-    """Group the newest *limit* cases by fingerprint and uploader, and then by fingerprint alone."""
+    """Group the newest *limit* records by fingerprint and uploader, then by fingerprint alone."""
     return [
         {"$match": matching},
         {"$sort": dict(_NEWEST)},
@@ -258,7 +265,7 @@ def _closing(entry: CaseEntry) -> Document:
     }
 
 
-def _filter(selection: CaseSelection) -> Document:
+def _filter(selection: DeadLetterSelection) -> Document:
     matching: Document = {}
     for name in ("state", "stage", "fingerprint", "photo_id"):
         if (value := getattr(selection, name)) is not None:
@@ -272,22 +279,22 @@ def _filter(selection: CaseSelection) -> Document:
     if selection.erased_since is not None:
         matching["erased_at"] = {"$gte": selection.erased_since}
     if selection.before is not None:
-        filed_at, case_id = selection.before
+        filed_at, dead_letter_id = selection.before
         matching["$or"] = [
             {"filed_at": {"$lt": filed_at}},
-            {"filed_at": filed_at, "_id": {"$lt": case_id}},
+            {"filed_at": filed_at, "_id": {"$lt": dead_letter_id}},
         ]
     return matching
 
 
-def _document(case: CaseFile) -> Document:
-    document = case.model_dump(mode="python", by_alias=True)
+def _document(record: DeadLetterRecord) -> Document:
+    document = record.model_dump(mode="python", by_alias=True)
     # As text, because MongoDB does not accept every header name as a field name.
-    document["message"]["headers"] = json.dumps(dict(case.message.headers))
+    document["message"]["headers"] = json.dumps(dict(record.message.headers))
     return document
 
 
-def _case(document: Document) -> CaseFile:
+def _record(document: Document) -> DeadLetterRecord:
     message: dict[str, Any] = document["message"]
     headers = json.loads(message["headers"])
-    return CaseFile.model_validate({**document, "message": {**message, "headers": headers}})
+    return DeadLetterRecord.model_validate({**document, "message": {**message, "headers": headers}})

@@ -133,17 +133,17 @@ class MongoErasures:
         erasure = found.get("erasure")
         return erasure and Erasure.model_validate(erasure), found.get("owner")
 
-    async def erase_case_files(self, tombstone: Photo) -> None:
-        """Remove the case files of a photo's dead letters.
+    async def erase_dead_letter_records(self, tombstone: Photo) -> None:
+        """Remove the records of a photo's dead letters.
 
-        Cases of the event ``photo.deleted`` are only emptied, so that they can still be replayed.
+        Records of the event ``photo.deleted`` are only emptied, so that they can still be replayed.
         """
-        cases = self._database["dead_letters"]
+        records = self._database["dead_letters"]
         of_photo = {"photo_id": tombstone.id}
         deletion_event_id = re.compile(deletion_message_ids(tombstone))
         with client.mongo_errors():
-            await cases.delete_many({**of_photo, "message.id": {"$not": deletion_event_id}})
-            await cases.update_many(of_photo, {"$set": {"photo": None}})
+            await records.delete_many({**of_photo, "message.id": {"$not": deletion_event_id}})
+            await records.update_many(of_photo, {"$set": {"photo": None}})
 
     async def pending_in_archive(self, limit: int) -> list[str]:
         """Return the ids of at most *limit* erased photos that the archive may still have."""

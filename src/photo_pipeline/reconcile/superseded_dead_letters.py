@@ -9,14 +9,14 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.domain.messages.dead_letters.case_file import CaseEntry, CaseState
+from photo_pipeline.domain.messages.dead_letters.records import CaseEntry, CaseState
 from photo_pipeline.domain.messages.dead_letters.replay import is_of_run_before
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.pipeline.outbox import RemoveDeadMessages
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
-from photo_pipeline.storage.mongo.events.dead_letters import CaseSelection, MongoDeadLetters
+from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection, MongoDeadLetters
 from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
@@ -27,11 +27,11 @@ OVERLAP: Final = timedelta(seconds=30)  # for clocks that differ, and updates th
 
 
 @dataclass(slots=True, kw_only=True)
-class SupersededCases:
+class SupersededDeadLetters:
     """The periodic task. It looks at status documents, so any cause of the later run counts.
 
-    A round reads only the runs and the cases that are newer than *bookmark*, because a site may
-    keep the cases of damaged uploads for years. Only the first round in a database reads all cases.
+    A round reads only the runs and the records that are newer than *bookmark*, because a site may
+    keep the records of damaged uploads for years. Only the first round in a database reads all.
     """
 
     dead_letters: MongoDeadLetters
@@ -39,10 +39,10 @@ class SupersededCases:
     successful_reruns: Callable[[datetime], AsyncIterator[list[str]]]
     remove_dead_messages: RemoveDeadMessages
     bookmark: MongoBookmark
-    _is_incomplete: bool = field(default=False, init=False)  # the current round has left a case
+    _is_incomplete: bool = field(default=False, init=False)  # the current round has left a record
 
     async def __call__(self, stop: asyncio.Event) -> int:
-        """Return how many cases were closed. May raise a RetryableError."""
+        """Return how many records were closed. May raise a RetryableError."""
         if (position := await self.bookmark.take(pause=timedelta(0))) is None:
             return 0
         since = datetime.fromisoformat(position) if position else None
@@ -58,9 +58,9 @@ class SupersededCases:
         return closed_count
 
     async def _candidates(self, since: datetime | None) -> AsyncIterator[list[str]]:
-        """Yield the photos with a new case or a new success; either of the two may come last."""
-        new_cases = CaseSelection(state=CaseState.OPEN, filed_since=since)
-        async for photo_ids in self.dead_letters.photo_ids(new_cases):
+        """Yield the photos with a new record or a new success; either of the two may come last."""
+        new_records = DeadLetterSelection(state=CaseState.OPEN, filed_since=since)
+        async for photo_ids in self.dead_letters.photo_ids(new_records):
             yield photo_ids
         if since is not None:
             async for photo_ids in self.successful_reruns(since):
@@ -73,24 +73,24 @@ class SupersededCases:
         }
         if not done_runs:
             return 0
-        # For each stage, map the id of each superseded case to the run that has succeeded.
+        # For each stage, map the id of each superseded record to the run that has succeeded.
         by_stage: defaultdict[str, dict[str, int]] = defaultdict(dict)
-        selection = CaseSelection(state=CaseState.OPEN, photo_id=tuple(done_runs))
-        async for case in self.dead_letters.oldest(selection):
-            run = done_runs[case.photo_id or ""]
-            if is_of_run_before(case, run):
-                by_stage[case.stage][case.id] = run
+        selection = DeadLetterSelection(state=CaseState.OPEN, photo_id=tuple(done_runs))
+        async for record in self.dead_letters.oldest(selection):
+            run = done_runs[record.photo_id or ""]
+            if is_of_run_before(record, run):
+                by_stage[record.stage][record.id] = run
         closed_count = 0
-        for stage, runs_by_case_id in by_stage.items():
-            # Remove the messages first: once a case is closed, nothing would retry their removal.
+        for stage, runs_by_id in by_stage.items():
+            # Remove the messages first: once a record is closed, nothing would retry their removal.
             try:
-                await self.remove_dead_messages(stage, list(runs_by_case_id))
+                await self.remove_dead_messages(stage, list(runs_by_id))
             except BrokerUnavailableError as error:
                 log.warning("dead_letter.not_taken_out", stage=stage, error=error.message)
                 self._is_incomplete = True
                 continue
-            for case_id, run in runs_by_case_id.items():
+            for dead_letter_id, run in runs_by_id.items():
                 entry = CaseEntry(at=utc_now(), action=CaseState.REPLAYED, run=run)
-                await self.dead_letters.close(case_id, entry)
-            closed_count += len(runs_by_case_id)
+                await self.dead_letters.close(dead_letter_id, entry)
+            closed_count += len(runs_by_id)
         return closed_count

@@ -1,4 +1,4 @@
-"""Case files of dead letters: any message can be recorded."""
+"""Records of dead letters: any message can be recorded."""
 
 import json
 from datetime import UTC, datetime
@@ -10,17 +10,17 @@ from rich.console import Console
 
 from photo_pipeline.cli.remote.dead_letters.tables import print_list
 from photo_pipeline.domain.messages.bodies import first_message
-from photo_pipeline.domain.messages.dead_letters.case_file import (
+from photo_pipeline.domain.messages.dead_letters.error_origin import fingerprint, origin_of
+from photo_pipeline.domain.messages.dead_letters.records import (
     BODY_BYTES,
     CaseState,
-    case_id,
+    dead_letter_id,
     photo_id_of,
 )
-from photo_pipeline.domain.messages.dead_letters.error_origin import fingerprint, origin_of
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import Origin, UnexpectedError, UnreadableImageError
 from photo_pipeline.pipeline.stages import load
-from support.fakes.dead_letters import died, make_case
+from support.fakes.dead_letters import died, make_dead_letter
 from support.pipeline import make_photo
 
 NOON = datetime(2026, 1, 1, 12, tzinfo=UTC)
@@ -28,27 +28,29 @@ DEATH = {"queue": "first", "reason": "delivery_limit", "count": 1, "time": NOON}
 RETRY = {"queue": "photos.retry.5", "reason": "expired", "count": 3, "time": NOON}
 
 
-def test_a_case_file_has_message_error_worker_and_times() -> None:
+def test_a_record_has_message_error_worker_and_times() -> None:
     photo = make_photo(status=PhotoStatus.FAILED)
-    case = make_case(photo)
-    assert (case.state, case.photo_id, case.attempts) == (CaseState.OPEN, photo.id, 4)
-    assert (case.worker, case.version) == ("worker-1", "1.2.3")
-    assert case.died_at == datetime(2026, 1, 1, 0, 0, 0, 500_000, tzinfo=UTC)
-    assert (case.error.code, case.error.type) == ("unexpected_error", "ZeroDivisionError")
-    assert case.error.frames == ("stages.first._transform",)
-    assert case.photo is not None
-    assert (case.photo.filename, case.photo.status) == ("photo.jpg", PhotoStatus.FAILED)
-    assert set(case.message.headers) == {"x-attempt", "traceparent"}
+    record = make_dead_letter(photo)
+    assert (record.state, record.photo_id, record.attempts) == (CaseState.OPEN, photo.id, 4)
+    assert (record.worker, record.version) == ("worker-1", "1.2.3")
+    assert record.died_at == datetime(2026, 1, 1, 0, 0, 0, 500_000, tzinfo=UTC)
+    assert (record.error.code, record.error.type) == ("unexpected_error", "ZeroDivisionError")
+    assert record.error.frames == ("stages.first._transform",)
+    assert record.photo is not None
+    assert (record.photo.filename, record.photo.status) == ("photo.jpg", PhotoStatus.FAILED)
+    assert set(record.message.headers) == {"x-attempt", "traceparent"}
 
 
-def test_the_case_id_depends_only_on_stage_and_message() -> None:
+def test_the_record_id_depends_only_on_stage_and_message() -> None:
     body = b"body"
-    assert case_id("first", "m", body) == case_id("first", "m", body)
-    ids = {case_id(s, m, b) for s in ("a", "b") for m in ("m", "n", None) for b in (body, b"")}
+    assert dead_letter_id("first", "m", body) == dead_letter_id("first", "m", body)
+    ids = {
+        dead_letter_id(s, m, b) for s in ("a", "b") for m in ("m", "n", None) for b in (body, b"")
+    }
     assert len(ids) == 12
     work = first_message(make_photo())
-    again = make_case(body=work.replayed().encode()), make_case(body=work.encode())
-    assert again[0].id != again[1].id, "the second death of a replayed message is another case"
+    again = make_dead_letter(body=work.replayed().encode()), make_dead_letter(body=work.encode())
+    assert again[0].id != again[1].id, "the second death of a replayed message is another record"
 
 
 @pytest.mark.parametrize(
@@ -66,10 +68,10 @@ def test_the_case_id_depends_only_on_stage_and_message() -> None:
 def test_messages_dead_lettered_by_rabbitmq_have_its_reason(
     headers: dict[str, Any], code: str, died_at: datetime | None
 ) -> None:
-    case = make_case(make_photo(), headers=headers, at=NOON.replace(hour=13))
-    assert (case.error.code, case.error.type, case.worker) == (code, None, None)
-    assert case.died_at == (died_at or case.filed_at)
-    assert case.attempts == 1  # from the body
+    record = make_dead_letter(make_photo(), headers=headers, at=NOON.replace(hour=13))
+    assert (record.error.code, record.error.type, record.worker) == (code, None, None)
+    assert record.died_at == (died_at or record.filed_at)
+    assert record.attempts == 1  # from the body
 
 
 @pytest.mark.parametrize(
@@ -92,11 +94,11 @@ def test_any_body_can_be_recorded(body: bytes) -> None:
         "x-died-at": "soon",
         "x-odd": [{"a": [{"b": [[1]]}]}, b"\xff", NOON, object()],
     }
-    case = make_case(body=body, headers=headers)
-    assert case.message.bytes == len(body)
-    assert len(case.message.body) <= BODY_BYTES
-    assert case.attempts is None
-    json.dumps(dict(case.message.headers))
+    record = make_dead_letter(body=body, headers=headers)
+    assert record.message.bytes == len(body)
+    assert len(record.message.body) <= BODY_BYTES
+    assert record.attempts is None
+    json.dumps(dict(record.message.headers))
 
 
 def test_the_photo_id_comes_from_the_body_or_the_correlation_id() -> None:
@@ -159,10 +161,10 @@ def test_the_origin_includes_the_cause() -> None:
 
 def test_message_headers_preserve_the_fingerprint() -> None:
     origin = Origin("ZeroDivisionError", ("stages.first._transform",))
-    case = make_case(make_photo(), headers=died())
-    assert case.fingerprint == fingerprint("first", "unexpected_error", origin)
-    other = make_case(make_photo(), headers=died(message="other text", traceback=None))
-    assert other.fingerprint == case.fingerprint
+    record = make_dead_letter(make_photo(), headers=died())
+    assert record.fingerprint == fingerprint("first", "unexpected_error", origin)
+    other = make_dead_letter(make_photo(), headers=died(message="other text", traceback=None))
+    assert other.fingerprint == record.fingerprint
 
 
 @pytest.mark.parametrize("width", [80, 200])

@@ -1,4 +1,4 @@
-"""Case files of dead letters: the message, its error and its history."""
+"""Records of dead letters: the message, its error and its history."""
 
 import hashlib
 import json
@@ -49,7 +49,7 @@ class _Part(BaseModel):
     model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True)
 
 
-class CaseMessage(_Part):
+class RecordedMessage(_Part):
     """The original message; ``bytes`` is its full size, ``body`` may be truncated."""
 
     id: str | None
@@ -89,7 +89,7 @@ class CaseEntry(_Part):
     run: int | None = Field(default=None, description="The run that a replay started.")
 
 
-class CaseFile(_Part):
+class DeadLetterRecord(_Part):
     """A dead letter."""
 
     id: str = Field(alias="_id")
@@ -104,16 +104,16 @@ class CaseFile(_Part):
     died_at: datetime
     filed_at: datetime
     photo: PhotoFacts | None
-    message: CaseMessage
+    message: RecordedMessage
     history: tuple[CaseEntry, ...] = ()
     # When the texts were removed because the photo was deleted.
     erased_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
-    # The message is the event ``photo.deleted``, which can be replayed although the case is erased.
+    # The message is the event ``photo.deleted``, which can be replayed even after the erasure.
     is_deletion_event: bool = Field(default=False, exclude_if=lambda value: not value)
 
 
-def case_id(stage: str, message_id: str | None, body: bytes) -> str:
-    """Return the id of a case file, which stays the same if RabbitMQ redelivers the message."""
+def dead_letter_id(stage: str, message_id: str | None, body: bytes) -> str:
+    """Return the id of a dead letter, which stays the same if RabbitMQ redelivers the message."""
     digest = hashlib.sha256(json.dumps([stage, message_id]).encode())
     digest.update(body)
     return digest.hexdigest()[:_ID_CHARACTERS]
@@ -136,7 +136,7 @@ def _json_field(body: bytes, name: str) -> object:
         return None
 
 
-def open_case(
+def new_record(
     *,
     stage: str,
     body: bytes,
@@ -145,12 +145,12 @@ def open_case(
     photo_id: str | None,
     photo: Photo | None,
     at: datetime,
-) -> CaseFile:
-    """Return the case file of any message from the dead-letter queue of *stage*."""
+) -> DeadLetterRecord:
+    """Return the record of any message from the dead-letter queue of *stage*."""
     error = _error(stage, headers)
     origin = Origin(error.type or "", error.frames)
-    return CaseFile(
-        id=case_id(stage, message_id, body),
+    return DeadLetterRecord(
+        id=dead_letter_id(stage, message_id, body),
         stage=stage,
         fingerprint=fingerprint(stage, error.code, origin),
         photo_id=photo_id,
@@ -161,7 +161,7 @@ def open_case(
         died_at=_died_at(headers) or at,
         filed_at=at,
         photo=None if photo is None else PhotoFacts.model_validate(dict(photo)),
-        message=CaseMessage(
+        message=RecordedMessage(
             id=message_id,
             body=body[:BODY_BYTES],
             bytes=len(body),
