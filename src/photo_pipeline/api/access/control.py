@@ -29,7 +29,7 @@ from photo_pipeline.api.access.end_users.owner_tokens import (
     token_caller,
 )
 from photo_pipeline.api.access.end_users.permissions import EndUser
-from photo_pipeline.api.access.end_users.upload_tokens import TOKEN, upload_url_user
+from photo_pipeline.api.access.end_users.upload_urls import TOKEN, upload_url_user
 from photo_pipeline.api.access.end_users.visible_fields import visible, visible_message
 from photo_pipeline.api.access.keyless import KeylessAccess
 from photo_pipeline.api.access.proxies import TrustedProxies

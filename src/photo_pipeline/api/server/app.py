@@ -13,7 +13,7 @@ from photo_pipeline.api.access.control import ACCESS, AccessControl, authorize
 from photo_pipeline.api.access.credential_polls import CREDENTIAL_POLLS, CredentialPolls
 from photo_pipeline.api.access.end_users.owner_slots import OWNER_SLOTS, OwnerSlots, limit_end_users
 from photo_pipeline.api.access.end_users.owner_tokens import IS_BANNED, TOKENS
-from photo_pipeline.api.access.end_users.upload_tokens import KEYRING, UPLOAD_URLS
+from photo_pipeline.api.access.end_users.upload_urls import KEYRING, UPLOAD_URLS
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.access.shares import SHARES
 from photo_pipeline.api.endpoints import all_endpoints

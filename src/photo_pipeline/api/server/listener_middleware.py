@@ -10,7 +10,7 @@ from aiohttp.typedefs import Handler
 
 from photo_pipeline.api.access.browser_sessions import session_digests
 from photo_pipeline.api.access.control import ACCESS, sent_key, sent_token
-from photo_pipeline.api.access.end_users.upload_tokens import TOKEN
+from photo_pipeline.api.access.end_users.upload_urls import TOKEN
 from photo_pipeline.api.endpoints.photos.status import get_photo, get_status, long_poll_deadline
 from photo_pipeline.api.endpoints.streams.server_sent_events import stream_events
 from photo_pipeline.api.endpoints.streams.websocket import stream_all, stream_status

@@ -11,7 +11,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import KEY_HEADER
 from photo_pipeline.api.access.end_users.owner_slots import LIMITS
-from photo_pipeline.api.access.end_users.upload_tokens import TOKEN
+from photo_pipeline.api.access.end_users.upload_urls import TOKEN
 from photo_pipeline.api.access.rules import Rule
 from photo_pipeline.api.contract.endpoint import SWITCHING_PROTOCOLS, Endpoint, Response
 from photo_pipeline.api.contract.openapi.json_schema import DEFAULT, QuerySchema

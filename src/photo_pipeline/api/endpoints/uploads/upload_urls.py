@@ -15,7 +15,7 @@ from photo_pipeline import errors
 from photo_pipeline.api.access.api_keys.keys import make_token
 from photo_pipeline.api.access.control import call_for, caller_of
 from photo_pipeline.api.access.end_users.permissions import EndUser
-from photo_pipeline.api.access.end_users.upload_tokens import TOKEN, upload_url
+from photo_pipeline.api.access.end_users.upload_urls import TOKEN, upload_url
 from photo_pipeline.api.access.rules import PUBLIC, UPLOAD
 from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import (

@@ -6,7 +6,7 @@ from aiohttp import web
 from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.control import caller_of, sent_token
-from photo_pipeline.api.access.end_users.upload_tokens import TOKEN
+from photo_pipeline.api.access.end_users.upload_urls import TOKEN
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.values.names import GUEST, VISITOR
