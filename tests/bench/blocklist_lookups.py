@@ -13,7 +13,7 @@ from statistics import median
 from tempfile import TemporaryDirectory
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.rules.removal.blocklist import Likeness, listed_picture
+from photo_pipeline.domain.rules.removal.blocklist import BasicHashes, listed_picture
 from photo_pipeline.domain.values.search.terms import HASH_BITS
 from photo_pipeline.embedded.mongod import find_mongod, start_mongod
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
@@ -46,8 +46,11 @@ async def main(sizes: Sequence[int]) -> None:
                         )
                     times = []
                     for _ in range(PHOTOS):
-                        likeness, began = Likeness("0f" * 32, _random_hash()), time.perf_counter()
-                        await blocklist.label_of(likeness)
+                        basic_hashes, began = (
+                            BasicHashes("0f" * 32, _random_hash()),
+                            time.perf_counter(),
+                        )
+                        await blocklist.label_of(basic_hashes)
                         times.append((time.perf_counter() - began) * 1000)
                     print(f"{size:9,} blocklist entries: {median(times):.1f} ms", flush=True)
         finally:

@@ -7,7 +7,7 @@ from random import Random
 from PIL import Image, ImageDraw, ImageEnhance, ImageOps
 
 from photo_pipeline.domain.presets.resize import ResizeParameters
-from photo_pipeline.domain.rules.removal.blocklist import HashedPicture, Likeness
+from photo_pipeline.domain.rules.removal.blocklist import BasicHashes, HashedPicture
 from photo_pipeline.imaging.analysis.fingerprint import fingerprint
 from photo_pipeline.imaging.analysis.perceptual_hash import phash
 from photo_pipeline.pipeline.stages.watermark import WatermarkParameters, watermark
@@ -37,8 +37,10 @@ def hashed(picture: Image.Image) -> HashedPicture:
     """Return the hashes of *picture* after JPEG compression, at the size that detection uses."""
     luma = decoded(as_jpeg(picture)).convert("L")
     luma.thumbnail((640, 640), Image.Resampling.LANCZOS)
-    likeness = Likeness(None, phash(luma))
-    return HashedPicture(likeness if likeness.is_distinct else Likeness(None), fingerprint(luma))
+    basic_hashes = BasicHashes(None, phash(luma))
+    return HashedPicture(
+        basic_hashes if basic_hashes.is_distinct else BasicHashes(None), fingerprint(luma)
+    )
 
 
 def _filtered(photo: Image.Image, _: Random) -> Image.Image:

@@ -129,22 +129,24 @@ async def _fill(blocklist: MongoBlocklist, pictures: Sequence[HashedPicture]) ->
     for number in range(len(pictures), await blocklist.count()):
         await blocklist.remove(str(number))
     entries = []
-    for number, (likeness, fingerprint) in enumerate(pictures):
-        hashes = {"hash": likeness.hash, "fingerprint": fingerprint.encode()}
+    for number, (basic_hashes, fingerprint) in enumerate(pictures):
+        hashes = {"hash": basic_hashes.hash, "fingerprint": fingerprint.encode()}
         entries.append(BlocklistEntry(id=str(number), label=str(number), at=utc_now(), **hashes))
     for start in range(0, len(entries), 100):
         await blocklist.put(entries[start : start + 100])
 
 
 async def _look_up(blocklist: MongoBlocklist, pictures: Sequence[HashedPicture]) -> Labels:
-    return [await blocklist.label_of(each.likeness, None, each.fingerprint) for each in pictures]
+    return [
+        await blocklist.label_of(each.basic_hashes, None, each.fingerprint) for each in pictures
+    ]
 
 
 async def _among_themselves(blocklist: MongoBlocklist, pictures: Sequence[HashedPicture]) -> str:
     """Return how many *pictures* are held when all the others are on the blocklist."""
     await _fill(blocklist, pictures)
     labels = [
-        await blocklist.label_of(each.likeness, str(number), each.fingerprint)
+        await blocklist.label_of(each.basic_hashes, str(number), each.fingerprint)
         for number, each in enumerate(pictures)
     ]
     return _held(labels)

@@ -210,8 +210,8 @@ async def test_a_restored_blocklist_entry_recognizes_crops(library: Library) -> 
         update = {"fingerprint": hashed(picture).fingerprint.encode()}
         await library.stores.blocklist.put([entry.model_copy(update=update)])
         await library.reconcile()
-    likeness, fingerprint = hashed(picture.crop((37, 11, 301, 283)))
-    assert await library.stores.blocklist.label_of(likeness, None, fingerprint) == "restored"
+    basic_hashes, fingerprint = hashed(picture.crop((37, 11, 301, 283)))
+    assert await library.stores.blocklist.label_of(basic_hashes, None, fingerprint) == "restored"
 
 
 async def test_a_removed_blocklist_entry_stays_removed(library: Library) -> None:

@@ -5,9 +5,9 @@ from collections.abc import Collection, Mapping, Sequence
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
 from photo_pipeline.domain.rules.removal.blocklist import (
+    BasicHashes,
     BlocklistEntry,
     HashedPicture,
-    Likeness,
     matching_label,
 )
 from photo_pipeline.domain.values.pictures.fingerprint import Fingerprint
@@ -211,10 +211,13 @@ class FakeBlocklist:
         return None
 
     async def label_of(
-        self, likeness: Likeness, ignore: str | None = None, fingerprint: Fingerprint | None = None
+        self,
+        basic_hashes: BasicHashes,
+        ignore: str | None = None,
+        fingerprint: Fingerprint | None = None,
     ) -> str | None:
         others = (each for each in self.pictures.values() if each.id != ignore)
-        return matching_label(HashedPicture(likeness, fingerprint), others)
+        return matching_label(HashedPicture(basic_hashes, fingerprint), others)
 
     async def put(self, pictures: Sequence[BlocklistEntry]) -> int:
         before = len(self.pictures)

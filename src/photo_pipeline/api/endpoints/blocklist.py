@@ -22,10 +22,10 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.rules.removal.blocklist import (
     MAX_BLOCKED,
     MAX_LABEL,
+    BasicHashes,
     BlocklistEntry,
     Kind,
     Label,
-    Likeness,
     listed_picture,
 )
 from photo_pipeline.domain.rules.removal.recovery_records import unblocking_of
@@ -78,7 +78,7 @@ class PictureHashes(BaseModel, frozen=True, extra="forbid"):
     def _comparable(self) -> "PictureHashes":
         if self.sha256 is None and self.hash is None:
             raise ValueError("needs sha256 or hash")
-        if not Likeness(self.sha256, self.hash).is_distinct:
+        if not BasicHashes(self.sha256, self.hash).is_distinct:
             raise ValueError("too many pictures have a similar hash: that of a nearly blank one")
         if self.fingerprint is not None and Fingerprint.decode(self.fingerprint) is None:
             raise ValueError("the fingerprint is damaged, or from a later release")

@@ -40,7 +40,7 @@ from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.rules.removal.blocklist import Likeness
+from photo_pipeline.domain.rules.removal.blocklist import BasicHashes
 from photo_pipeline.domain.rules.runs.new_photo import new_photo
 from photo_pipeline.domain.values.owners import owner_hash, upload_of
 from photo_pipeline.domain.values.status import PhotoStatus
@@ -332,7 +332,7 @@ async def _new_photo(
         uploaded_by=sender.shown_name,
         original=original_key(photo_id, form.filename, probed.format),
         preset=file.preset,
-        blocklist_label=await services.stores.blocklist.label_of(Likeness(written.sha256)),
+        blocklist_label=await services.stores.blocklist.label_of(BasicHashes(written.sha256)),
         pipeline=services.plans.stages_of(file.preset),
         trace=trace_of(trace_headers),
     )

@@ -16,7 +16,7 @@ from photo_pipeline.backup.recovery.repeating import recreated
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import added_restrictions
-from photo_pipeline.domain.rules.removal.blocklist import Likeness
+from photo_pipeline.domain.rules.removal.blocklist import BasicHashes
 from photo_pipeline.domain.rules.removal.recovery_records import (
     RecoveryRecord,
     RecoveryRecordKind,
@@ -145,7 +145,9 @@ class DocumentRecovery:
         recovery = self.recovery
         version = record.decoder_version if record else DecoderVersion.FIRST
         original = await read_original(key, version, recovery.blobs, recovery.max_pixels)
-        label = await recovery.stores.blocklist.label_of(Likeness(original.sha256), ignore=photo_id)
+        label = await recovery.stores.blocklist.label_of(
+            BasicHashes(original.sha256), ignore=photo_id
+        )
         photo = new_photo(
             id=photo_id,
             **vars(original),

@@ -28,7 +28,7 @@ from photo_pipeline.domain.rules.changes import Change, photo_edited, texts_repl
 from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.domain.rules.privacy import privacy_changes
 from photo_pipeline.domain.rules.removal import recovery_records
-from photo_pipeline.domain.rules.removal.blocklist import BlocklistEntry, Likeness
+from photo_pipeline.domain.rules.removal.blocklist import BasicHashes, BlocklistEntry
 from photo_pipeline.domain.rules.removal.deletion_claims import (
     deletion_claims,
     deletion_claims_changes,
@@ -486,7 +486,7 @@ class RecordRecovery:
                 photo,
                 record,
                 file,
-                await blocklist.label_of(Likeness(file.sha256)),
+                await blocklist.label_of(BasicHashes(file.sha256)),
                 formers=await self._files.files_before(photo, record),
                 has_archive=self.had_archive,
                 at=utc_now(),

@@ -11,9 +11,9 @@ from typing import Final
 from pymongo import ASCENDING, DESCENDING, IndexModel, ReplaceOne
 
 from photo_pipeline.domain.rules.removal.blocklist import (
+    BasicHashes,
     BlocklistEntry,
     HashedPicture,
-    Likeness,
     matching_label,
 )
 from photo_pipeline.domain.values.pictures.fingerprint import Fingerprint
@@ -52,14 +52,17 @@ class MongoBlocklist:
         await client.create_indexes(self._collection, indexes)
 
     async def label_of(
-        self, likeness: Likeness, ignore: str | None = None, fingerprint: Fingerprint | None = None
+        self,
+        basic_hashes: BasicHashes,
+        ignore: str | None = None,
+        fingerprint: Fingerprint | None = None,
     ) -> str | None:
         """Return the ``matching_label`` among all entries except the id *ignore*, or None."""
-        picture = HashedPicture(likeness, fingerprint)
+        picture = HashedPicture(basic_hashes, fingerprint)
         not_ignored: Document = {} if ignore is None else {"_id": {"$ne": ignore}}
         # A file alone takes one query, and a picture several. Most blocklists are empty, so ask
         # that first. The answer is never cached, because a new entry applies to the next photo.
-        is_picture = bool(likeness.hash or fingerprint)
+        is_picture = bool(basic_hashes.hash or fingerprint)
         if is_picture and await client.find_one(self._collection, {}, ["_id"]) is None:
             return None
         variants = picture.variants
@@ -71,22 +74,24 @@ class MongoBlocklist:
                 candidates += await self._find_by_crops(fingerprint, not_ignored)
         return matching_label(picture, map(BlocklistEntry.model_validate, candidates))
 
-    async def _find_by_hash(self, variants: Sequence[Likeness], among: Document) -> list[Document]:
+    async def _find_by_hash(
+        self, variants: Sequence[BasicHashes], among: Document
+    ) -> list[Document]:
         """Rank the similar hashes from the index alone, then read only the nearest entries."""
         shares_a_key = {**among, "keys": _similar_keys(variants)}
         listed_hashes = [
-            Likeness(each["sha256"], each["hash"])
+            BasicHashes(each["sha256"], each["hash"])
             async for each in self._collection.find(shares_a_key, _HASHES).batch_size(_BATCH)
         ]
         nearest_hashes = [each._asdict() for each in _nearest(variants, listed_hashes)]
         return await self._read(shares_a_key, nearest_hashes)
 
     async def _find_by_unedited_hash(
-        self, variants: Sequence[Likeness], among: Document
+        self, variants: Sequence[BasicHashes], among: Document
     ) -> list[Document]:
         shares_a_key = {**among, _UNEDITED_KEYS: _similar_keys(variants)}
         listed_hashes = [
-            Likeness(None, each["unedited_hash"])
+            BasicHashes(None, each["unedited_hash"])
             async for each in self._collection.find(shares_a_key, ["unedited_hash"])
         ]
         nearest_hashes = [
@@ -177,15 +182,15 @@ class MongoBlocklist:
         return [BlocklistEntry.model_validate(each) for each in found]
 
 
-def _similar_keys(variants: Sequence[Likeness]) -> Document:
+def _similar_keys(variants: Sequence[BasicHashes]) -> Document:
     return {"$in": [key for variant in variants for key in variant.similar_keys]}
 
 
-def _nearest(variants: Sequence[Likeness], listed: Sequence[Likeness]) -> list[Likeness]:
+def _nearest(variants: Sequence[BasicHashes], listed: Sequence[BasicHashes]) -> list[BasicHashes]:
     """Return the *listed* hashes that are similar to a variant, by variant and then by distance."""
-    nearest: list[Likeness] = []
+    nearest: list[BasicHashes] = []
     for variant in variants:
-        distances: dict[Likeness, int] = {}
+        distances: dict[BasicHashes, int] = {}
         for listed_hash in listed:
             if (distance := variant.distance(listed_hash)) is not None:
                 distances[listed_hash] = distance
@@ -196,7 +201,7 @@ def _nearest(variants: Sequence[Likeness], listed: Sequence[Likeness]) -> list[L
 def _document(picture: BlocklistEntry) -> Document:
     document = picture.model_dump(mode="python", by_alias=True)
     if picture.unedited_hash:
-        document[_UNEDITED_KEYS] = list(Likeness(None, picture.unedited_hash).keys)
+        document[_UNEDITED_KEYS] = list(BasicHashes(None, picture.unedited_hash).keys)
     if fingerprints := [each.fingerprint for each in picture.pictures if each.fingerprint]:
         document[_CROP_KEYS] = sorted({key for each in fingerprints for key in each.keys})
-    return {**document, "keys": list(picture.likeness.keys)}
+    return {**document, "keys": list(picture.basic_hashes.keys)}

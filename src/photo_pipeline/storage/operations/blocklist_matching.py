@@ -11,8 +11,8 @@ from functools import partial
 from photo_pipeline.domain.photo import DETECT, Photo
 from photo_pipeline.domain.rules.removal.blocklist import (
     approved,
+    basic_hashes_of_views,
     hashed_pictures,
-    likenesses,
 )
 from photo_pipeline.domain.values.moderation import DoubtfulLabel, blocklist_label_of
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
@@ -21,9 +21,9 @@ from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 async def find_label(photo: Photo, label_of: Callable[..., Awaitable[str | None]]) -> str | None:
     """Return the label of an entry that matches any view of *photo*, preferably a certain one."""
     doubtful_label = None
-    for likeness, fingerprint in hashed_pictures(photo):
+    for basic_hashes, fingerprint in hashed_pictures(photo):
         look_up = partial(label_of, fingerprint=fingerprint) if fingerprint else label_of
-        label = await look_up(likeness)
+        label = await look_up(basic_hashes)
         if isinstance(label, DoubtfulLabel):
             doubtful_label = doubtful_label or label
         elif label is not None:
@@ -45,7 +45,9 @@ async def label_to_hold(photo: Photo, blocklist: MongoBlocklist) -> str | None:
         has_lost_hash = not photo.detection.fingerprints
     else:
         was_detected = any(entry.stage == DETECT for entry in photo.timeline)
-        has_lost_hash = was_detected and not any(likeness.hash for likeness in likenesses(photo))
+        has_lost_hash = was_detected and not any(
+            basic_hashes.hash for basic_hashes in basic_hashes_of_views(photo)
+        )
     if not earlier_label or not has_lost_hash:
         return None
     entries = await blocklist.page(before=None, limit=1, label=earlier_label)

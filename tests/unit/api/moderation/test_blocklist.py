@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.api.endpoints.blocklist import MAX_PICTURES
-from photo_pipeline.domain.rules.removal.blocklist import MAX_BLOCKED, Likeness
+from photo_pipeline.domain.rules.removal.blocklist import MAX_BLOCKED, BasicHashes
 from support.api import Client
 from support.pipeline import World
 
@@ -32,7 +32,7 @@ async def test_pictures_are_added_listed_and_removed(client: Client, world: Worl
         200,
         {"added": 1, "changed": 1},
     )
-    assert await world.blocklist.label_of(Likeness(FILE)) == "list b"
+    assert await world.blocklist.label_of(BasicHashes(FILE)) == "list b"
 
     items: list[dict[str, Any]] = []
     cursor = ""

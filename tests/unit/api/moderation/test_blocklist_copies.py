@@ -113,7 +113,7 @@ async def test_notice_with_other_words_is_not_blocked(
     client: Client, world: World, layout: str
 ) -> None:
     first, other = (notice(layout, Random(seed)) for seed in (1, 2))  # noqa: S311
-    assert hashed(first).likeness.distance(hashed(other).likeness) is not None
+    assert hashed(first).basic_hashes.distance(hashed(other).basic_hashes) is not None
     await _decide(client, await _upload(world, first), "reject", known="spam")
     assert _verdict(await _upload(world, other)) == DOUBTFUL
     assert _verdict(await _upload(world, first.reduce(2))) == BLOCKED
@@ -170,7 +170,7 @@ async def test_entry_without_a_fingerprint_blocks_as_before(client: Client, worl
 
 @pytest.mark.parametrize("angle", QUARTER_TURNS)
 def test_turned_copy_resembles_an_entry_without_a_fingerprint(angle: int) -> None:
-    listed = HashedPicture(hashed(SPAM).likeness)
+    listed = HashedPicture(hashed(SPAM).basic_hashes)
     turned = hashed(SPAM.rotate(angle, expand=True))
     assert turned.resembles(listed)
     assert turned.copy_distance(listed) is None
@@ -205,11 +205,11 @@ async def test_fingerprint_survives_an_edit_but_not_a_deletion(world: World) -> 
 
 
 async def test_imported_fingerprint_is_checked_and_kept(client: Client, world: World) -> None:
-    likeness, fingerprint = hashed(SPAM)
+    basic_hashes, fingerprint = hashed(SPAM)
     valid = fingerprint.encode()
     damaged = ("", "é", valid[:100], valid[:-4], f"B{valid[1:]}")
     for text in (valid, *damaged, None):
-        body = {"label": "spam", "pictures": [{"hash": likeness.hash, "fingerprint": text}]}
+        body = {"label": "spam", "pictures": [{"hash": basic_hashes.hash, "fingerprint": text}]}
         async with client.post("/known", json=body) as response:
             assert response.status == (400 if text in damaged else 200)
     assert _verdict(await _upload(world, CROPPED)) == DOUBTFUL
@@ -251,7 +251,7 @@ STORED_FINGERPRINT = (
 
 async def test_stored_fingerprint_still_matches(client: Client, world: World) -> None:
     """Entries cannot be computed again, so never update STORED_FINGERPRINT."""
-    picture = {"hash": hashed(SPAM).likeness.hash, "fingerprint": STORED_FINGERPRINT}
+    picture = {"hash": hashed(SPAM).basic_hashes.hash, "fingerprint": STORED_FINGERPRINT}
     async with client.post("/known", json={"label": "spam", "pictures": [picture]}) as response:
         assert response.status == 200
     assert _verdict(await _upload(world, SPAM)) == BLOCKED
@@ -262,7 +262,7 @@ async def test_stored_fingerprint_still_matches(client: Client, world: World) ->
 async def test_turned_copy_of_a_stored_fingerprint_gets_review(
     client: Client, world: World, turn: Image.Transpose
 ) -> None:
-    picture = {"hash": hashed(SPAM).likeness.hash, "fingerprint": STORED_FINGERPRINT}
+    picture = {"hash": hashed(SPAM).basic_hashes.hash, "fingerprint": STORED_FINGERPRINT}
     async with client.post("/known", json={"label": "spam", "pictures": [picture]}) as response:
         assert response.status == 200
     assert _verdict(await _upload(world, CROPPED.transpose(turn))) == DOUBTFUL

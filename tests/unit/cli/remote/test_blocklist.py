@@ -15,7 +15,7 @@ from photo_pipeline.cli.remote.blocklist.commands import (
     list_known,
     remove_known,
 )
-from photo_pipeline.domain.rules.removal.blocklist import Likeness
+from photo_pipeline.domain.rules.removal.blocklist import BasicHashes
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.pipeline.stages import detect, resize
 from support.api import api_over
@@ -86,7 +86,7 @@ async def test_picture_gets_the_same_hash_as_in_detection(
     facts = detect.detect(sizes, detect.DetectParameters(detectors=())).facts
     assert entry.hash == facts["dct_hash"]["value"]
     assert entry.fingerprint == facts["fingerprints"]["main"]
-    assert await world.blocklist.label_of(Likeness(entry.sha256)) == "spam"
+    assert await world.blocklist.label_of(BasicHashes(entry.sha256)) == "spam"
 
 
 @pytest.mark.slow

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from photo_pipeline.cli.remote.list_formats import MAX_TITLE_LINES
-from photo_pipeline.domain.rules.removal.blocklist import MAX_BLOCKED, Likeness
+from photo_pipeline.domain.rules.removal.blocklist import MAX_BLOCKED, BasicHashes
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.runtime.text.user_input import open_text
 
@@ -111,7 +111,7 @@ def _pictures(hashes: list[str]) -> Iterator[Hashes]:
     if sha256s or with_letters:  # the line has a real hash, so treat 16-digit numbers as row ids
         dct_hashes = with_letters
     for sha256, dct_hash in zip_longest(sha256s, dct_hashes):
-        usable_hash = dct_hash if Likeness(sha256=None, hash=dct_hash).is_distinct else None
+        usable_hash = dct_hash if BasicHashes(sha256=None, hash=dct_hash).is_distinct else None
         if sha256 or usable_hash:
             fields = {"sha256": sha256, "hash": usable_hash}
             yield {name: value for name, value in fields.items() if value}

@@ -9,7 +9,7 @@ from typing import Any, Final
 from photo_pipeline.client.files import checksum
 from photo_pipeline.domain.photo import DETECT, RESIZE
 from photo_pipeline.domain.presets.preset import make_presets
-from photo_pipeline.domain.rules.removal.blocklist import Likeness
+from photo_pipeline.domain.rules.removal.blocklist import BasicHashes
 from photo_pipeline.domain.values.facts.detect import MAIN_VIEW, DetectFacts
 from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.pipeline.stages import load
@@ -45,9 +45,9 @@ async def _hashes_of(children: Sandbox, steps: list[Step], path: Path) -> Mappin
         async with aclosing(children.run_all({ORIGINAL: file}, steps)) as outputs:
             async for output in outputs:
                 facts = output.facts  # keep those of the last stage, detect
-    likeness = Likeness(checksum(path), DetectFacts(facts).dct_hash)
+    basic_hashes = BasicHashes(checksum(path), DetectFacts(facts).dct_hash)
     fingerprint = DetectFacts(facts).fingerprints[MAIN_VIEW]
-    hashes = {"sha256": likeness.sha256 or "", "fingerprint": fingerprint}
-    if likeness.hash and likeness.is_distinct:
-        hashes["hash"] = likeness.hash
+    hashes = {"sha256": basic_hashes.sha256 or "", "fingerprint": fingerprint}
+    if basic_hashes.hash and basic_hashes.is_distinct:
+        hashes["hash"] = basic_hashes.hash
     return hashes

@@ -49,7 +49,7 @@ class Kind(StrEnum):
     SHA256 = "sha256"  #: it is the same file
 
 
-class Likeness(NamedTuple):
+class BasicHashes(NamedTuple):
     """The basic hashes: the SHA-256 of a file, and the perceptual hash of its picture.
 
     ``hash`` is None if the perceptual hash is unknown, or if too many pictures have a similar one.
@@ -61,8 +61,8 @@ class Likeness(NamedTuple):
     @classmethod
     def of(cls, photo: Photo) -> Self:
         """Return the basic hashes of *photo*; before detection, it has no perceptual hash."""
-        likeness = cls(photo.sha256, photo.detection.dct_hash)
-        return likeness if likeness.is_distinct else cls(photo.sha256)
+        basic_hashes = cls(photo.sha256, photo.detection.dct_hash)
+        return basic_hashes if basic_hashes.is_distinct else cls(photo.sha256)
 
     @property
     def is_distinct(self) -> bool:
@@ -89,7 +89,7 @@ class Likeness(NamedTuple):
                 keys += (f"{number}:{block ^ mask:04x}" for mask in xor_masks)
         return tuple(keys)
 
-    def distance(self, other: "Likeness") -> int | None:
+    def distance(self, other: "BasicHashes") -> int | None:
         """Return the Hamming distance to *other*: -1 for the same file, None if not similar."""
         if self.sha256 is not None and self.sha256 == other.sha256:
             return SAME_FILE
@@ -99,10 +99,10 @@ class Likeness(NamedTuple):
         return bits if bits <= MAX_DUPLICATE_DISTANCE else None
 
 
-def likenesses(photo: Photo) -> list[Likeness]:
+def basic_hashes_of_views(photo: Photo) -> list[BasicHashes]:
     """Return the basic hashes of *photo* and of its other views, such as the HDR view."""
-    views = (Likeness(None, view["dct_hash"]) for view in photo.detection.views)
-    return [Likeness.of(photo), *dict.fromkeys(view for view in views if view.is_distinct)]
+    views = (BasicHashes(None, view["dct_hash"]) for view in photo.detection.views)
+    return [BasicHashes.of(photo), *dict.fromkeys(view for view in views if view.is_distinct)]
 
 
 class HashedPicture(NamedTuple):
@@ -111,21 +111,21 @@ class HashedPicture(NamedTuple):
     Hash lists and releases up to 0.4.0 supply no fingerprint.
     """
 
-    likeness: Likeness
+    basic_hashes: BasicHashes
     fingerprint: Fingerprint | None = None
 
     @property
-    def variants(self) -> list[Likeness]:
+    def variants(self) -> list[BasicHashes]:
         """The picture as it is, mirrored, without its borders, and turned by quarters."""
         hashes = list(self.fingerprint.variants) if self.fingerprint else []
-        if hashes and self.likeness.hash:
-            hashes += turned_hashes(self.likeness.hash, mirrored_hash=hashes[0])
-        others = (Likeness(None, each) for each in hashes if each != self.likeness.hash)
-        return [self.likeness, *(each for each in others if each.is_distinct)]
+        if hashes and self.basic_hashes.hash:
+            hashes += turned_hashes(self.basic_hashes.hash, mirrored_hash=hashes[0])
+        others = (BasicHashes(None, each) for each in hashes if each != self.basic_hashes.hash)
+        return [self.basic_hashes, *(each for each in others if each.is_distinct)]
 
     def copy_distance(self, listed: "HashedPicture") -> int | None:
         """Return the distance to a *listed* picture, or None unless this one is a copy of it."""
-        distance = self.likeness.distance(listed.likeness)
+        distance = self.basic_hashes.distance(listed.basic_hashes)
         if distance in (None, SAME_FILE) or listed.fingerprint is None:
             return distance
         if self.fingerprint and self.fingerprint.has_same_detail(listed.fingerprint):
@@ -133,7 +133,7 @@ class HashedPicture(NamedTuple):
         return None
 
     def resembles(self, listed: "HashedPicture") -> bool:
-        if any(each.distance(listed.likeness) is not None for each in self.variants):
+        if any(each.distance(listed.basic_hashes) is not None for each in self.variants):
             return True
         if self.fingerprint is None or listed.fingerprint is None:
             return False
@@ -142,13 +142,13 @@ class HashedPicture(NamedTuple):
 
 def hashed_pictures(photo: Photo) -> list[HashedPicture]:
     """Return the hashes of *photo* and of its other views."""
-    by_view = {MAIN_VIEW: Likeness.of(photo)}
+    by_view = {MAIN_VIEW: BasicHashes.of(photo)}
     for view in photo.detection.views:
-        likeness = Likeness(None, view["dct_hash"])
-        by_view[view["name"]] = likeness if likeness.is_distinct else Likeness(None)
+        basic_hashes = BasicHashes(None, view["dct_hash"])
+        by_view[view["name"]] = basic_hashes if basic_hashes.is_distinct else BasicHashes(None)
     pictures = (
-        HashedPicture(likeness, Fingerprint.decode(photo.detection.fingerprints.get(name)))
-        for name, likeness in by_view.items()
+        HashedPicture(basic_hashes, Fingerprint.decode(photo.detection.fingerprints.get(name)))
+        for name, basic_hashes in by_view.items()
     )
     return list(dict.fromkeys(pictures))
 
@@ -175,15 +175,15 @@ class BlocklistEntry(BaseModel, frozen=True, extra="ignore", populate_by_name=Tr
     sort_key: str = Field(default_factory=new_photo_id, alias="place")
 
     @property
-    def likeness(self) -> Likeness:
-        return Likeness(self.sha256, self.hash)
+    def basic_hashes(self) -> BasicHashes:
+        return BasicHashes(self.sha256, self.hash)
 
     @property
     def pictures(self) -> list[HashedPicture]:
         """The blocked picture, and its original if it was edited."""
-        pictures = [HashedPicture(self.likeness, Fingerprint.decode(self.fingerprint))]
+        pictures = [HashedPicture(self.basic_hashes, Fingerprint.decode(self.fingerprint))]
         if self.unedited_hash or self.unedited_fingerprint:
-            unedited = Likeness(None, self.unedited_hash or self.hash)
+            unedited = BasicHashes(None, self.unedited_hash or self.hash)
             pictures.append(HashedPicture(unedited, Fingerprint.decode(self.unedited_fingerprint)))
         return pictures
 
@@ -211,9 +211,9 @@ def picture_hashes(photo: Photo) -> tuple[str | None, str | None]:
         # An edit has cleared the results of detection. Until detection has run again, a rejection
         # uses the hashes that the edit has saved.
         return photo.last_edit.earlier_hash, photo.last_edit.unedited_hash
-    seen_hash = Likeness.of(photo).hash
+    seen_hash = BasicHashes.of(photo).hash
     views = {view["name"]: view["dct_hash"] for view in photo.detection.views}
-    unedited = Likeness(None, views.get(UNEDITED_VIEW) if photo.edit else seen_hash)
+    unedited = BasicHashes(None, views.get(UNEDITED_VIEW) if photo.edit else seen_hash)
     return seen_hash, (unedited.hash if unedited.is_distinct else None)
 
 
