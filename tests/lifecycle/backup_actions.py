@@ -111,7 +111,7 @@ class BackupActions:
             self.receiver_comes_back(after_all_retries=False)
         if self.library.may_lack_recorded_preset():  # ``recover`` would hold that photo
             return
-        owed = set(self.check.stale())
+        pending = set(self.check.stale())
         with self.service.stopped():
             self.copy_folder(FOLDERS[-1])
             self.service.lose_storage()
@@ -125,10 +125,10 @@ class BackupActions:
         for photo in withdrawn:
             assert f"{photo.id}: made private" in output, f"{output!r} omits {photo}"
             backup_model.withdraw(photo)
-            owed |= {url for url in self.cache.entries if photo.id in url}
+            pending |= {url for url in self.cache.entries if photo.id in url}
         for photo in absent:
             self.check_absence(photo)
-        self.check_recovery(output, owed & set(self.cache.entries))
+        self.check_recovery(output, pending & set(self.cache.entries))
         self.library.backup = None  # it has other files than the site now
         self.losses += 1
 

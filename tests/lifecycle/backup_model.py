@@ -30,7 +30,7 @@ def lose_files(photo: Photo, kept: Collection[File]) -> bool:
     """Leave *photo* only the *kept* files; return whether it has returned to an earlier one."""
     if photo.gone:
         return False
-    photo.owed_to_archive &= frozenset(kept)
+    photo.due_in_archive &= frozenset(kept)
     if photo.file in kept:
         return False
     earlier = [each for each in photo.former_pictures if each.file in kept]
@@ -38,7 +38,7 @@ def lose_files(photo: Photo, kept: Collection[File]) -> bool:
     picture = earlier[-1]
     photo.former_files += (photo.file,)
     photo.lost_files |= {photo.file}
-    photo.owed_to_archive -= {picture.file}
+    photo.due_in_archive -= {picture.file}
     photo.file, photo.edit, photo.covered = picture.file, picture.edit, picture.covered
     photo.released_whole = picture.released_whole
     if photo.preserved:

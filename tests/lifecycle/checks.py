@@ -52,7 +52,7 @@ class Pictures(NamedTuple):
     details: object  # a change of these may
 
 
-class OwedEvent(NamedTuple):
+class PendingEvent(NamedTuple):
     type: str
     after_revision: int
 
@@ -64,7 +64,7 @@ class Checks:
         self.service, self.library, self.owners = service, library, owners
         self.revoked: list[str] = []  # the callers whose tokens an erasure has revoked
         self.erased_at: dict[str, int] = {}  # the words of finished erasures
-        self.unreported: dict[str, OwedEvent] = {}  # the latest deletion or restore, by photo id
+        self.unreported: dict[str, PendingEvent] = {}  # the latest deletion or restore, by photo id
         self.excused: dict[str, object] = {}  # see ``after_restore``
         self._pictures: dict[str, Pictures] = {}  # what each photo had at its latest check
         self._contents: dict[str, bytes] = {}  # by versioned URL
@@ -359,17 +359,17 @@ class Checks:
 
     def expect_event(self, photo: Photo, event_type: str) -> None:
         """Expect an event about the change since the last check, until another supersedes it."""
-        self.unreported[photo.id] = OwedEvent(event_type, photo.revision)
+        self.unreported[photo.id] = PendingEvent(event_type, photo.revision)
 
     def attempts_to_report(self, photo_id: str) -> list[Attempt]:
-        owed = self.unreported[photo_id]
-        attempts = self.service.receiver.attempts_for(photo_id, owed.type)
-        return [each for each in attempts if each.event["revision"] > owed.after_revision]
+        pending = self.unreported[photo_id]
+        attempts = self.service.receiver.attempts_for(photo_id, pending.type)
+        return [each for each in attempts if each.event["revision"] > pending.after_revision]
 
     def events_are_reported(self) -> None:
         self.unreported = {
-            photo_id: owed
-            for photo_id, owed in self.unreported.items()
+            photo_id: pending
+            for photo_id, pending in self.unreported.items()
             if not any(attempt.accepted for attempt in self.attempts_to_report(photo_id))
         }
         assert not self.unreported, f"the receiver did not get {self.unreported}"
@@ -471,9 +471,9 @@ class Checks:
         for photo in self.library.living:
             if photo.running:
                 continue
-            owed = photo.kept_files if photo.verdict in RELEASED else photo.owed_to_archive
+            pending = photo.kept_files if photo.verdict in RELEASED else photo.due_in_archive
             copies = {content for name, content in archived if photo.id in name}
-            missing = [file for file in owed if file.data not in copies]
+            missing = [file for file in pending if file.data not in copies]
             assert not missing, f"the archive lacks {missing} of {photo}"
             names = [name for name, _ in stored if photo.id in name and not name.endswith(".json")]
             # A restore copies back older files, which ``reconcile`` removes within days.
@@ -546,10 +546,10 @@ class Checks:
             if saved and saved.private and photo.public:
                 assert f"{photo.id}: published" in output, f"{output!r} omits {photo}"
 
-    def after_restore(self, owed: set[str]) -> None:
+    def after_restore(self, pending: set[str]) -> None:
         """Check everything; until a takedown, the cache may keep what only the restore hides.
 
-        *owed* are the URLs that were stale before the restore.
+        *pending* are the URLs that were stale before the restore.
         """
         for photo in self.library.photos:
             self._observe(photo)
@@ -557,7 +557,7 @@ class Checks:
             if photo.embedded is None:
                 self._pictures.pop(photo.id, None)
         self.excused |= {
-            url: photo.takedowns for url, photo in self.stale().items() if url not in owed
+            url: photo.takedowns for url, photo in self.stale().items() if url not in pending
         }
         self.everything()
 
@@ -592,8 +592,8 @@ def _reviewable(photo: Photo) -> tuple[str, ...]:
     """Return the pictures that the model knows for a moderator. No run ends in the trash."""
     if photo.trashed and photo.running:
         return ()
-    may_owe_run = photo.deleted and (photo.owes_run or photo.restored)
-    return (ORIGINAL,) if may_owe_run else (ORIGINAL, *photo.renditions)
+    may_await_run = photo.deleted and (photo.has_pending_run or photo.restored)
+    return (ORIGINAL,) if may_await_run else (ORIGINAL, *photo.renditions)
 
 
 def _verdict_in_trash(photo: Photo, document: dict[str, Any]) -> str | None:

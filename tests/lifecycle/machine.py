@@ -714,8 +714,8 @@ class PhotoLife(
             outcomes, more = (409,), {}
         body = {"verdict": verdict, "reason": REASON, **more}
         url = "/review/{}"
-        may_owe_picture = photo.new_pictures and (photo.owes_run or photo.restored)
-        if verdict in ("approve", "undecided") and photo.trashed and may_owe_picture:
+        may_await_picture = photo.new_pictures and (photo.has_pending_run or photo.restored)
+        if verdict in ("approve", "undecided") and photo.trashed and may_await_picture:
             # The run that makes its new picture waits for the restore.
             outcomes = (*outcomes, 409) if outcomes else (200, 409)
         return self.send(MODERATOR, "POST", url, photo, *outcomes, reaches_trash=True, **body)
@@ -1136,10 +1136,10 @@ class PhotoLife(
             assert status == 0, output
         is_repaired = not lost or self.check.original_is_in(self.service.storage, lost)
         assert is_repaired, f"recover has not copied the original of {lost} from the archive"
-        owed = set(self.check.stale())
+        pending = set(self.check.stale())
         self.restore_model(output, preset)
         self.leave_out(mistake)
-        self.check_recovery(output, owed, may_stop_deletions=mistake is not None)
+        self.check_recovery(output, pending, may_stop_deletions=mistake is not None)
         assert not missed, "verify has not reported the missing takedowns"
 
     def restore_model(
@@ -1164,11 +1164,11 @@ class PhotoLife(
                 photo.hide(by_owner=False)
 
     def check_recovery(
-        self, output: str, owed: set[str], *, may_stop_deletions: bool = False
+        self, output: str, pending: set[str], *, may_stop_deletions: bool = False
     ) -> None:
-        """Check the service after ``recover``. The cache must not keep the *owed* URLs."""
+        """Check the service after ``recover``. The cache must not keep the *pending* URLs."""
         self.check_jobs.after_restore(may_stop_deletions=may_stop_deletions)
-        self.check.after_restore(owed)
+        self.check.after_restore(pending)
         self.check_jobs.pauses_are_printed(output)
         self.check.publications_are_printed(output)
         self.finish_erasures()

@@ -151,7 +151,7 @@ class Photo:
     former_files: tuple[File, ...] = ()  # one for each replacement
     former_pictures: tuple[FormerPicture, ...] = ()
     lost_files: frozenset[File] = frozenset()  # the former files that no backup had
-    owed_to_archive: frozenset[File] = frozenset()  # the former files that were not held
+    due_in_archive: frozenset[File] = frozenset()  # the former files that were not held
     reports: Reports = ()  # the open ones
     decisions: tuple[Decision, ...] = ()  # those since the latest restore that undos can reach
     lost_decisions: bool = field(default=False, compare=False)  # a restore has left doubt about it
@@ -165,7 +165,7 @@ class Photo:
     deleted_at: int = field(default=0, compare=False)  # when it has entered the trash
     undeletions: int = field(default=0, compare=False)
     missed_preset: Preset | None = field(default=None, compare=False)  # asked for in the trash
-    owes_run: bool = False  # it has got a preset in the trash
+    has_pending_run: bool = False  # it has got a preset in the trash
     undetected: bool = field(default=False, compare=False)  # in the trash, its verdict is pending
     trashed: bool = False  # it is deleted, and can be restored
     owner_may_restore: bool = False
@@ -305,7 +305,7 @@ class Photo:
     @property
     def kept_files(self) -> frozenset[File]:
         """The originals that the storage or the archive must have."""
-        return frozenset() if self.gone else self.owed_to_archive | {self.file}
+        return frozenset() if self.gone else self.due_in_archive | {self.file}
 
     @property
     def appearance(self) -> tuple[object, ...]:
@@ -495,7 +495,7 @@ class Photo:
         former = FormerPicture(self.file, self.edit, self.covered, self.released_whole)
         self.former_pictures += (former,)
         if self.verdict in RELEASED:
-            self.owed_to_archive |= {self.file}
+            self.due_in_archive |= {self.file}
         self.replaced_unseen |= file != self.file
         self.file, self.edit, self.covered = file, "none", False
         if file.copyright and not self.copyright_cleared:
@@ -594,7 +594,7 @@ class Photo:
         self._change_preset(combined)
         if self.undetected or self.verdict in (None, "passed"):
             self.verdict = self.rules.detected
-        self.owes_run, self.swapped = True, None
+        self.has_pending_run, self.swapped = True, None
         self._check_blocklist()
 
     @also_for_twins
@@ -799,10 +799,10 @@ class Photo:
         self.undeletions += 1
         if "creator" in self.allowed:
             self._run_after_recovery()
-        elif self.owes_run:
+        elif self.has_pending_run:
             self.run()
             self.swapped = None
-        self.owes_run = self.undetected = False
+        self.has_pending_run = self.undetected = False
         verdicts = self.possible("verdict")
         undecided = verdicts - {"approved", "rejected"}
         if self.file == SPAM and undecided:
@@ -825,7 +825,7 @@ class Photo:
         if self.rules.detected is None and verdicts & RELEASED:
             verdicts.add(None)
         self.allow(verdict=verdicts)
-        self.running = self.rules.detected is not None and (self.owes_run or self.undetected)
+        self.running = self.rules.detected is not None and (self.has_pending_run or self.undetected)
 
     def restore(
         self, saved: "Photo | None", earlier_owners: set[str | None], preset: Preset | None

@@ -154,7 +154,7 @@ def api_over(
                 # These are tested with MongoDB only.
                 resumable_uploads=_stub(MongoResumableUploads),
                 erasures=_stub(MongoErasures),
-                purges=_stub(MongoPurges, backlog=PurgeBacklog(), owed_by=0),
+                purges=_stub(MongoPurges, backlog=PurgeBacklog(), count_of=0),
                 retries=_stub(MongoRetries, counts={}),
                 search_progress=_stub(MongoSearchProgress, lacks_changes_before=False),
                 deferred_uploads=_stub(MongoDeferredUploads, must_defer=False),

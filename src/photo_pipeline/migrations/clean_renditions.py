@@ -40,7 +40,7 @@ from photo_pipeline.storage.mongo.client import (
     find_one,
     mongo_errors,
 )
-from photo_pipeline.storage.mongo.events.purges import owing_purge
+from photo_pipeline.storage.mongo.events.purges import purge_fields
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.photo_changes import changed_keys
 from photo_pipeline.storage.mongo.queries.paging import read_pages
@@ -166,7 +166,7 @@ class CleanRenditionsMigration:
         if path == _PRESET:
             if document.get("found_by"):  # otherwise `search_keys` adds all keys of the photo
                 fields |= changed_keys({_PRESET: redirecting.document()})
-            fields |= owing_purge(utc_now(), PurgeCause.NEW_PICTURES)
+            fields |= purge_fields(utc_now(), PurgeCause.NEW_PICTURES)
         return fields
 
     def _file_says_served(self, preset: Preset) -> bool:

@@ -65,15 +65,15 @@ class CachePurger:
         limit = self.batch or self._stated_batch or self.purge.default_batch
         # Each purge is repeated later, because a stale response may reach the cache after it.
         repeat_before = utc_now() - timedelta(seconds=purge.REPEAT_AFTER_S)
-        owed = await self.store.due(self.cache, repeat_before, limit)
-        is_full = len(owed) >= limit
-        if not owed:
+        pending = await self.store.due(self.cache, repeat_before, limit)
+        is_full = len(pending) >= limit
+        if not pending:
             return False
         waits_for_full_batch = not is_full and now() < self._batching_until
         if waits_for_full_batch:
             return False
         try:
-            self._stated_batch = await self.purge.photos([each.photo_id for each in owed])
+            self._stated_batch = await self.purge.photos([each.photo_id for each in pending])
         except (WebhookFailedError, WebhookRefusedError) as error:
             self._stated_batch = None  # the cache may now refuse several ids
             self._pause(error)
@@ -81,7 +81,7 @@ class CachePurger:
         # Count only as many ids as this response allows. The cache may have stopped supporting
         # batches since the previous request, and then it has purged only the first id.
         max_accepted = self.batch or self._stated_batch  # None means all
-        accepted = owed[:max_accepted]
+        accepted = pending[:max_accepted]
         self.error = None
         self._failures = 0
         if len(accepted) >= MIN_BULK_TAGS:

@@ -182,7 +182,7 @@ def _job_runner(
         },
         queues=queues,
         process=resources.worker,
-        count_purges=stores.purges.owed_by,
+        count_purges=stores.purges.count_of,
         search_progress=stores.search_progress,
     )
 
@@ -218,7 +218,7 @@ def _periodic_tasks(
     async def measure_purges(_: asyncio.Event) -> int:
         backlog = await stores.purges.backlog()
         now = utc_now()
-        metrics.purges_owed.set(backlog.owed)
+        metrics.purges_owed.set(backlog.pending)
         longest_wait = now - (backlog.oldest or now)
         metrics.purge_wait.set(longest_wait.total_seconds())
         return 0  # a task returns how many photos it has repaired

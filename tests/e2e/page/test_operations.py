@@ -308,7 +308,7 @@ async def test_large_screen_is_filled_and_idle_stages_are_no_alarm(
         assert box["y"] + box["height"] > 1440 / 2
 
 
-async def test_headline_reports_retrying_webhooks_and_owed_purges(
+async def test_headline_reports_retrying_webhooks_and_pending_purges(
     fleet: Fleet, light_preset: dict[str, str], page: Page, seen: Seen, closed_port: int
 ) -> None:
     async with purge_api() as cdn:

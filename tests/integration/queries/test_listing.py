@@ -202,28 +202,28 @@ async def test_changed_photos_are_listed_in_order_of_change(photos: Photos) -> N
 async def test_runs_and_erasures_stay_pending_until_cleared(photos: Photos) -> None:
     photo = (await _one_of_each(photos))["done"]
 
-    async def owed() -> bool:
+    async def pending() -> bool:
         return photo.id in [p.id async for p in photos.pending_outbox(before=EVER)]
 
     await photos.clear_outbox(photo.id, 1)
-    assert not await owed()
+    assert not await pending()
     again = rerun(photo, preset=photo.preset, pipeline=PIPELINE, from_stage=None, at=_at(7))
     photo = (await photos.apply(photo.id, 1, again)).photo
     assert (photo.run, photo.stages["first"].facts) == (2, {"placeholder": "data:,"})
     assert photo == await photos.get(photo.id)
-    assert await owed()
+    assert await pending()
     assert photo.id not in [p.id async for p in photos.pending_outbox(before=_at(7))]
     await photos.clear_outbox(photo.id, 1)  # late, by the process that cleared the previous run
-    assert await owed()
+    assert await pending()
     await photos.clear_outbox(photo.id, 2)
-    assert not await owed()
+    assert not await pending()
     stone = (await photos.apply(photo.id, 2, changes.photo_deleted(photo, at=_at(8)))).photo
     assert stone == await photos.get(photo.id)
-    assert await owed()
+    assert await pending()
     await photos.clear_outbox(photo.id, 2)
-    assert await owed()
+    assert await pending()
     await photos.clear_outbox(photo.id, stone.run)
-    assert not await owed()
+    assert not await pending()
 
 
 async def _insert_late(photos: Photos, photo_id: str) -> Photo:

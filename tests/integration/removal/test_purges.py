@@ -1,4 +1,4 @@
-"""Owed purges in MongoDB, and the requests that settle them."""
+"""Pending purges in MongoDB, and the requests that settle them."""
 
 import json
 from collections.abc import Mapping
@@ -102,8 +102,8 @@ async def deleted(stores: Stores, count: int = 1, **fields: object) -> list[Phot
     return [(await mark_deleted(stores.photos, photo.id)).photo for photo in photos]
 
 
-async def owed(stores: Stores) -> int:
-    return (await stores.purges.backlog()).owed
+async def pending(stores: Stores) -> int:
+    return (await stores.purges.backlog()).pending
 
 
 def _judged(verdict: Verdict):
@@ -122,7 +122,7 @@ def _cropped(photo: Photo) -> changes.Change:
 
 
 @pytest.mark.parametrize(
-    ("status", "change", "owes"),
+    ("status", "change", "needs_purge"),
     [
         ("processing", lambda _: changes.photo_done(at=utc_now()), False),
         ("processing", lambda _: changes.photo_done(at=utc_now(), run=2), True),
@@ -136,21 +136,21 @@ def _cropped(photo: Photo) -> changes.Change:
         ("done", _cropped, True),
     ],
 )
-async def test_only_changes_that_outdate_pictures_owe_a_purge(
-    stores: Stores, status: str, change, owes: bool
+async def test_only_changes_that_outdate_pictures_need_a_purge(
+    stores: Stores, status: str, change, needs_purge: bool
 ) -> None:
     photo = await stored(stores, status=PhotoStatus(status))
     assert (await stores.photos.apply(photo.id, photo.run, change(photo))).applied
-    assert await owed(stores) == owes
+    assert await pending(stores) == needs_purge
 
 
 async def test_an_early_purge_is_repeated(stores: Stores, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(purge, "REPEAT_AFTER_S", HOUR_S)
     cache = Cache(stores)
     await deleted(stores)
-    assert (await cache.drain(), await owed(stores)) == ([1], 1)
+    assert (await cache.drain(), await pending(stores)) == ([1], 1)
     monkeypatch.setattr(purge, "REPEAT_AFTER_S", -1)
-    assert (await cache.drain(), await owed(stores)) == ([1, 1], 0)
+    assert (await cache.drain(), await pending(stores)) == ([1, 1], 0)
 
 
 async def test_many_purges_wait_for_a_full_request(
@@ -163,7 +163,7 @@ async def test_many_purges_wait_for_a_full_request(
     await deleted(stores, 99)
     assert await cache.drain() == [5]
     await deleted(stores, 2)
-    assert (await cache.drain(), await owed(stores)) == ([5, 100], 1)
+    assert (await cache.drain(), await pending(stores)) == ([5, 100], 1)
 
 
 async def test_takedowns_are_purged_before_reprocessed_photos(stores: Stores) -> None:
@@ -180,7 +180,7 @@ async def test_retry_after_pauses_the_cache(stores: Stores) -> None:
     await deleted(stores)
     for _ in range(3):
         await cache.drain()
-    assert (cache.requests, await owed(stores)) == (1, 1)
+    assert (cache.requests, await pending(stores)) == (1, 1)
 
 
 async def test_failures_never_end_the_attempts(stores: Stores) -> None:
@@ -189,7 +189,7 @@ async def test_failures_never_end_the_attempts(stores: Stores) -> None:
     for _ in range(15):
         await cache.drain()
     cache.error = None
-    assert (await cache.drain(), cache.requests, await owed(stores)) == ([1], 16, 0)
+    assert (await cache.drain(), cache.requests, await pending(stores)) == ([1], 16, 0)
 
 
 @pytest.mark.parametrize(
@@ -208,7 +208,7 @@ async def test_only_a_cache_that_accepts_batches_gets_them(
 ) -> None:
     cache = Cache(stores, url=url, stated_batch=stated_batch, setting=setting)
     await deleted(stores, 4)
-    assert (await cache.drain(), await owed(stores)) == (sizes, 0)
+    assert (await cache.drain(), await pending(stores)) == (sizes, 0)
 
 
 @pytest.mark.parametrize("max_tags", [1, 100], ids=["refuses the batch", "reads one id"])
@@ -225,23 +225,23 @@ async def test_a_cache_that_stops_accepting_batches_misses_no_purge(
     assert {tags[0] for tags in cache.accepted} == {photo.id for photo in photos}
 
 
-async def test_a_change_during_the_request_owes_another_purge(stores: Stores) -> None:
+async def test_a_change_during_the_request_needs_another_purge(stores: Stores) -> None:
     purges, (photo,) = stores.purges, await deleted(stores)
     await purges.assign(["a"], reassign=False)
     due = await purges.due("a", utc_now(), 10)
-    await purges.owe(photo.id, photo.updated_at + timedelta(milliseconds=1))
+    await purges.add(photo.id, photo.updated_at + timedelta(milliseconds=1))
     await purges.assign(["a"], reassign=False)
     await purges.settle("a", due, utc_now())
-    assert await owed(stores) == 1
+    assert await pending(stores) == 1
 
 
-async def test_an_event_owes_a_purge_only_if_its_change_did_not(stores: Stores) -> None:
+async def test_an_event_needs_a_purge_only_if_its_change_did_not(stores: Stores) -> None:
     (photo,), by_earlier_release = await deleted(stores), await stored(stores)
     await Cache(stores).drain()
-    await stores.purges.owe(photo.id, photo.updated_at)
-    assert await owed(stores) == 0
-    await stores.purges.owe(by_earlier_release.id, utc_now())
-    assert await owed(stores) == 1
+    await stores.purges.add(photo.id, photo.updated_at)
+    assert await pending(stores) == 0
+    await stores.purges.add(by_earlier_release.id, utc_now())
+    assert await pending(stores) == 1
 
 
 async def test_a_broken_cache_delays_no_other_and_its_successor_takes_over(stores: Stores) -> None:
@@ -252,12 +252,12 @@ async def test_a_broken_cache_delays_no_other_and_its_successor_takes_over(store
         return bool(good.accepted) and (await stores.purges.backlog()).error == "b is down"
 
     async def is_settled() -> bool:
-        return await owed(stores) == 0
+        return await pending(stores) == 0
 
     async with run_in_background(send_purges(stores.purges, [good.purger, broken.purger])):
         await until(only_one_is_missing)
         assert not await stores.purges.lead("another process", 1, {})
-    assert await owed(stores) == 1
+    assert await pending(stores) == 1
     successor = Cache(stores, "c")
     async with run_in_background(send_purges(stores.purges, [good.purger, successor.purger])):
         await until(is_settled)
@@ -273,12 +273,12 @@ async def test_a_repeated_erasure_waits_for_the_purges_of_the_first(stores: Stor
     second = await start_owner_erasure("ada", stores, NOBODY)
     assert (second.total, second.purges_owed, second.finished_at) == (0, 1, None)
     await Cache(stores).drain()
-    assert await stores.purges.owed_by(second) == 0
+    assert await stores.purges.count_of(second) == 0
 
 
 async def test_purges_stay_but_do_not_count_without_a_purge_url(stores: Stores) -> None:
     await deleted(stores)
     await stores.purges.retire(utc_now())
-    assert await owed(stores) == 0
+    assert await pending(stores) == 0
     await stores.purges.lead("configured again", 1, {})
-    assert await owed(stores) == 1
+    assert await pending(stores) == 1

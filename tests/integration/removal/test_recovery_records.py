@@ -108,7 +108,7 @@ async def test_an_approval_counts_only_for_the_picture_that_it_was_about(
     assert (photo.moderation.verdict, photo.edit) == (verdict, CROP)
 
 
-async def test_a_rejection_that_the_backup_has_from_earlier_owes_its_purge(
+async def test_a_rejection_that_the_backup_has_from_earlier_needs_its_purge(
     library: Library,
 ) -> None:
     photo_id, purges = await library.add(), library.stores.purges
@@ -118,10 +118,10 @@ async def test_a_rejection_that_the_backup_has_from_earlier_owes_its_purge(
         await library.judge(photo_id, Verdict.APPROVED)
         await library.judge(photo_id, Verdict.REJECTED)
     await purges.lead("notify", 1, {})
-    assert (await purges.backlog()).owed == 1
+    assert (await purges.backlog()).pending == 1
 
 
-async def test_a_photo_uploaded_just_now_is_recovered_and_owes_a_purge(
+async def test_a_photo_uploaded_just_now_is_recovered_and_needs_a_purge(
     library: Library, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(inventory, "MIN_AGE", timedelta(seconds=2))
@@ -129,7 +129,7 @@ async def test_a_photo_uploaded_just_now_is_recovered_and_owes_a_purge(
         photo_id = await library.add()
     assert (await library.get(photo_id)).status is PhotoStatus.QUEUED
     await library.stores.purges.lead("notify", 1, {})
-    assert (await library.stores.purges.backlog()).owed == 1
+    assert (await library.stores.purges.backlog()).pending == 1
 
 
 @pytest.mark.parametrize(

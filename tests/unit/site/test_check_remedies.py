@@ -179,7 +179,7 @@ async def test_stage_without_a_worker_is_named_while_photos_wait(
 async def test_late_purges_are_named(
     monkeypatch: pytest.MonkeyPatch, minutes: int, expected: list[str]
 ) -> None:
-    backlog = PurgeBacklog(owed=1, oldest=utc_now() - timedelta(minutes=minutes), error="403")
+    backlog = PurgeBacklog(pending=1, oldest=utc_now() - timedelta(minutes=minutes), error="403")
     monkeypatch.setattr(MongoPurges, "backlog", AsyncMock(return_value=backlog))
     own = {"MongoDB": ok(""), "RabbitMQ": failed("not asked", "")}
     with separate_database() as url:

@@ -196,7 +196,7 @@ class DocumentRecovery:
             await self.usage.create(photo.owner)  # this may have been the owner's first photo
         is_new = await recovery.stores.photos.insert(photo)
         # Schedule a purge: cached pictures may predate an edit, or use a less strict preset.
-        await recovery.stores.purges.owe(photo.id, utc_now())
+        await recovery.stores.purges.add(photo.id, utc_now())
         records = await recovery.missing.of_photo(photo.id)
         await recovery.repeat(records)
         # The record of a restriction ends the doubt, because it names the preset and the privacy.

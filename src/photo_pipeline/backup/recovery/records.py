@@ -206,7 +206,7 @@ class RecordRecovery:
                     history, RecoveryRecordKind.REJECTED, RecoveryRecordKind.UNDECIDED
                 )
                 if verdict:
-                    await self.stores.purges.owe(verdict.subject, verdict.at)
+                    await self.stores.purges.add(verdict.subject, verdict.at)
         return repeated
 
     async def _reserve_job_ids(
@@ -436,7 +436,7 @@ class RecordRecovery:
 
         result = await update_even_in_trash(stores.photos, record.subject, decide)
         if not result.applied:
-            await stores.purges.owe(record.subject, record.at)
+            await stores.purges.add(record.subject, record.at)
             await self.sources.note_takedown(record.subject, record.at)
 
     async def _hiding_claims(self, record: RecoveryRecord, photo: Photo) -> list[Change]:

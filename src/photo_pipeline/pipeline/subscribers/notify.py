@@ -148,13 +148,13 @@ async def _open_purges(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
             for cache, purge in caches.items()
         ]
         async with run_in_background(send_purges(store, purgers)):
-            yield dict.fromkeys(caches, partial(_owe_purge, store))
+            yield dict.fromkeys(caches, partial(_add_purge, store))
 
 
-async def _owe_purge(store: MongoPurges, event: OutcomeEvent) -> None:
+async def _add_purge(store: MongoPurges, event: OutcomeEvent) -> None:
     """Schedule the purge for *event*, in case it is from an earlier release that did not do so."""
     if outdates_pictures(event):
-        await store.owe(event.photo_id, event.at)
+        await store.add(event.photo_id, event.at)
 
 
 @asynccontextmanager

@@ -60,7 +60,7 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
 
 
 def _late_purges(purges: PurgeBacklog) -> Finding:
-    text = f"a cache may still serve {counted(purges.owed, 'photo')}"
+    text = f"a cache may still serve {counted(purges.pending, 'photo')}"
     if purges.error:
         return warning(f"{text}: {purges.error}", "correct PHOTO_PURGE_URLS or PHOTO_PURGE_TOKEN")
     return warning(text, "run photo-pipeline --role notify")

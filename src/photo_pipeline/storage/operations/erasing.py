@@ -54,7 +54,7 @@ async def add_erasure_job(
         key_id=actor.key_id,
     )
     # Count the pending CDN purges of earlier erasures, so that even an empty job waits for them.
-    job = job.changed(purges_owed=await stores.purges.owed_by(job))
+    job = job.changed(purges_owed=await stores.purges.count_of(job))
     if await stores.search_progress.lacks_changes_before(now):
         job = job.changed(search_owed_since=now)
     job = await stores.jobs.add(job, photo_ids(), RerunPlan())

@@ -193,4 +193,4 @@ async def test_a_returned_first_message_stays_in_the_outbox() -> None:
     with pytest.raises(UnroutableError):
         await dispatch(photo, photos, publisher)
     later = utc_now() + timedelta(seconds=1)
-    assert [owed.id async for owed in photos.pending_outbox(before=later)] == [photo.id]
+    assert [pending.id async for pending in photos.pending_outbox(before=later)] == [photo.id]

@@ -318,8 +318,8 @@ async def test_deletions_continue_without_rabbitmq(
         await runner.advance(job, 3)
     job = await _work(world, runner, job.id)
     assert _numbers(job) == (3, 0, 0, 0)
-    owed = [photo.id async for photo in world.photos.pending_outbox(before=utc_now())]
-    assert set(owed) <= set(ids)
+    pending = [photo.id async for photo in world.photos.pending_outbox(before=utc_now())]
+    assert set(pending) <= set(ids)
     types = [photo.timeline[-1].type for photo in await world.photos.get_all(ids)]
     assert types == [EventType.PHOTO_DELETED] * 3
 

@@ -111,7 +111,7 @@ async def get_queues(request: web.Request) -> web.Response:
             photos=background.photos, oldest_s=_seconds_since(background.oldest)
         ),
         purges=OwedPurges(
-            owed=purges.owed, oldest_s=_seconds_since(purges.oldest), error=purges.error
+            owed=purges.pending, oldest_s=_seconds_since(purges.oldest), error=purges.error
         ),
         failed_checks=failed_checks,
         missing_roles=missing_roles(
@@ -173,7 +173,7 @@ async def _subscriber_queues(
     names = services.names
     retry_counts = Counter(await services.stores.retries.counts())
     if purges.error:  # while a CDN refuses purges, the pending purges count as retries
-        retry_counts[names.subscriber_key("notify")] += purges.owed
+        retry_counts[names.subscriber_key("notify")] += purges.pending
     items = []
     for subscriber in services.topology.subscribers:
         queue = names.subscriber_queue(subscriber)

@@ -1,8 +1,8 @@
 """Store pending purges in the field ``purge`` of status documents.
 
-A purge asks a cache, such as a CDN, to drop a photo's pictures. Names call a pending purge "owed".
-A change that outdates a photo's pictures records a purge in the same atomic update. So no outage of
-a cache, of the ``notify`` role or of RabbitMQ can lose the purge.
+A purge asks a cache, such as a CDN, to drop a photo's pictures. A change that outdates a photo's
+pictures records a purge in the same atomic update. So no outage of a cache, of the ``notify`` role
+or of RabbitMQ can lose the purge.
 
 ``purge.at`` is the time of the latest change that requires a purge. ``purge.waiting`` lists the
 requests that caches have yet to accept. Only the ``notify`` role knows the caches, so a change
@@ -23,7 +23,7 @@ from photo_pipeline.storage.mongo import client
 
 ALL_CACHES: Final = "*"
 _WAITING: Final = "purge.waiting"
-_OWED: Final[client.Document] = {_WAITING: {"$gt": ""}}  # matches if the list has any entry
+_PENDING: Final[client.Document] = {_WAITING: {"$gt": ""}}  # matches if the list has any entry
 _TAKEDOWNS_FIRST: Final = [("purge.takedown", DESCENDING), ("purge.at", ASCENDING)]
 _LEASE: Final[client.Document] = {"_id": "purges"}
 _ASSIGN_BATCH: Final = 1000  # so that one update ends within MongoDB's time limit
@@ -34,7 +34,7 @@ def new_purge(at: datetime, cause: PurgeCause) -> client.Document:
     return {"at": at, "waiting": [ALL_CACHES], **urgent}
 
 
-def owing_purge(at: datetime, cause: PurgeCause) -> client.Document:
+def purge_fields(at: datetime, cause: PurgeCause) -> client.Document:
     """Return the ``$set`` fields that record a purge; an earlier takedown keeps its priority."""
     return {f"purge.{name}": value for name, value in new_purge(at, cause).items()}
 
@@ -44,7 +44,7 @@ def _repetition(cache: str) -> str:
     return f"{cache} again"
 
 
-class OwedPurge(NamedTuple):
+class PendingPurge(NamedTuple):
     """A photo's pending purge, and the time of the latest change that requires it."""
 
     photo_id: str
@@ -55,7 +55,7 @@ class OwedPurge(NamedTuple):
 class PurgeBacklog:
     """How many photos wait for a purge, since when, and why a cache refused the last request."""
 
-    owed: int = 0
+    pending: int = 0
     oldest: datetime | None = None
     error: str | None = None
 
@@ -75,18 +75,20 @@ class MongoPurges:
 
     async def ensure_indexes(self) -> None:
         indexes = [
-            IndexModel([(_WAITING, ASCENDING), *_TAKEDOWNS_FIRST], partialFilterExpression=_OWED),
-            IndexModel("purge.at", partialFilterExpression=_OWED),
-            IndexModel("erasure.job", partialFilterExpression=_OWED),
+            IndexModel(
+                [(_WAITING, ASCENDING), *_TAKEDOWNS_FIRST], partialFilterExpression=_PENDING
+            ),
+            IndexModel("purge.at", partialFilterExpression=_PENDING),
+            IndexModel("erasure.job", partialFilterExpression=_PENDING),
         ]
         await client.create_indexes(self._photos, indexes)
 
-    async def owe(self, photo_id: str, at: datetime) -> None:
+    async def add(self, photo_id: str, at: datetime) -> None:
         """Record a purge for a change at the time *at*, unless a purge already covers it."""
         not_covered = {"_id": photo_id, "purge.at": {"$not": {"$gte": at}}}
         with client.mongo_errors():
             await self._photos.update_one(
-                not_covered, {"$set": owing_purge(at, PurgeCause.TAKEDOWN)}
+                not_covered, {"$set": purge_fields(at, PurgeCause.TAKEDOWN)}
             )
 
     async def lead(self, process: str, for_s: float, errors: Mapping[str, str]) -> bool:
@@ -108,7 +110,7 @@ class MongoPurges:
         unassigned: client.Document = {_WAITING: ALL_CACHES}
         if reassign:  # include the purges that wait for a removed cache
             waits_for_other_cache = {_WAITING: {"$elemMatch": {"$nin": requests}}}
-            unassigned = {"$and": [_OWED, waits_for_other_cache]}
+            unassigned = {"$and": [_PENDING, waits_for_other_cache]}
         while purges := await self._find(unassigned, _ASSIGN_BATCH, order=None):
             by_id = {"_id": {"$in": [purge.photo_id for purge in purges]}}
             with client.mongo_errors():
@@ -116,7 +118,7 @@ class MongoPurges:
             if len(purges) < _ASSIGN_BATCH:
                 break
 
-    async def due(self, cache: str, repeat_before: datetime, limit: int) -> list[OwedPurge]:
+    async def due(self, cache: str, repeat_before: datetime, limit: int) -> list[PendingPurge]:
         """Return at most *limit* purges for *cache*, takedowns first.
 
         The repetition of a purge is due if the photo changed before *repeat_before*.
@@ -129,12 +131,12 @@ class MongoPurges:
 
     async def _find(
         self, query: client.Document, limit: int, order: client.Order
-    ) -> list[OwedPurge]:
+    ) -> list[PendingPurge]:
         found = await client.find_all(self._photos, query, ["purge.at"], sort=order, limit=limit)
-        return [OwedPurge(each["_id"], each["purge"]["at"]) for each in found]
+        return [PendingPurge(each["_id"], each["purge"]["at"]) for each in found]
 
     async def settle(
-        self, cache: str, purges: Sequence[OwedPurge], repeat_before: datetime
+        self, cache: str, purges: Sequence[PendingPurge], repeat_before: datetime
     ) -> None:
         """Record that *cache* has accepted *purges*, except for photos that have changed since."""
         updates = []
@@ -150,21 +152,21 @@ class MongoPurges:
         lease = await client.find_one(self._installation, _LEASE)
         if lease is None:
             return PurgeBacklog()
-        oldest = await self._find(_OWED, 1, [("purge.at", ASCENDING)])
+        oldest = await self._find(_PENDING, 1, [("purge.at", ASCENDING)])
         if not oldest:
             return PurgeBacklog()
         error = next(iter(lease["errors"].values()), None)
-        return PurgeBacklog(owed=await self._count(_OWED), oldest=oldest[0].at, error=error)
+        return PurgeBacklog(pending=await self._count(_PENDING), oldest=oldest[0].at, error=error)
 
-    async def owed_by(self, erasure: StoredJob) -> int:
+    async def count_of(self, erasure: StoredJob) -> int:
         """Count the pending purges of *erasure*, and of other erasures of the same owner."""
         with client.mongo_errors():
             if await self._installation.find_one(_LEASE) is None:  # no process has a purge URL
                 return 0
             if erasure.owner_hash is None:  # the job erases listed photos, not an owner
-                return await self._count({"_id": {"$in": erasure.photos["ids"]}, **_OWED})
+                return await self._count({"_id": {"$in": erasure.photos["ids"]}, **_PENDING})
             job_ids = await self._jobs.distinct("_id", {"owner_hash": erasure.owner_hash})
-        return await self._count({"erasure.job": {"$in": job_ids}, **_OWED})
+        return await self._count({"erasure.job": {"$in": job_ids}, **_PENDING})
 
     async def _count(self, query: client.Document) -> int:
         with client.mongo_errors():

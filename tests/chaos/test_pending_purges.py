@@ -22,7 +22,7 @@ async def servers(data_folder: Path) -> AsyncIterator[EmbeddedServers]:
 
 
 @pytest.mark.long
-async def test_every_owed_purge_arrives(
+async def test_every_pending_purge_arrives(
     fleet: Fleet, servers: EmbeddedServers, data_folder: Path
 ) -> None:
     async with purge_api() as cdn:
