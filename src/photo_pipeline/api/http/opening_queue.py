@@ -1,7 +1,7 @@
-"""Let listeners take turns to open, so that other requests do not wait behind a crowd of them.
+"""Let few listeners open at a time, so that other requests do not wait behind a crowd of them.
 
 After a restart, all listeners return at once. If all were served together, their queries would fill
-the driver's queue, and their documents the memory. A listener that waits for its turn costs only
+the driver's queue, and their documents the memory. A listener that waits for its permit costs only
 its connection. None is refused, because an EventSource gives up after an error.
 """
 
@@ -14,20 +14,20 @@ from weakref import WeakValueDictionary
 from aiohttp import web
 
 MAX_OPENINGS: Final = 4  # enough to keep a process busy, and fewer than the driver has threads
-MAX_TURN_S: Final = 0.25
+MAX_PERMIT_S: Final = 0.25
 """An opening that takes longer no longer counts for other callers. So a long replay, a client that
 does not read, or a query that hangs does not stop the queue."""
-MAX_CALLER_TURN_S: Final = 5.0
+MAX_CALLER_PERMIT_S: Final = 5.0
 """The opening counts for its own caller for this long. Otherwise the long replays of a key's crowd
 would start faster than they end."""
 
-_TURN: Final = ContextVar["Turn | None"]("turn", default=None)
+_PERMIT: Final = ContextVar["OpeningPermit | None"]("permit", default=None)
 
 
-def end_turn() -> None:
-    """Let the next listener open, if the current request still has its turn."""
-    if turn := _TURN.get():
-        turn.end()
+def release_permit() -> None:
+    """Let the next listener open, if the current request still has its permit."""
+    if permit := _PERMIT.get():
+        permit.release()
 
 
 class _TimedSlot:
@@ -46,8 +46,8 @@ class _TimedSlot:
             self._timer.cancel()
 
 
-class Turn:
-    """A context manager that keeps its *slots* until ``end_turn``, or until the block ends."""
+class OpeningPermit:
+    """A context manager that keeps its *slots* until ``release_permit`` or the block's end."""
 
     __slots__ = ("_previous", "_slots")
 
@@ -55,20 +55,20 @@ class Turn:
         self._slots = slots
 
     def __enter__(self) -> None:
-        self._previous = _TURN.set(self)
+        self._previous = _PERMIT.set(self)
 
     def __exit__(self, *_: object) -> None:
-        _TURN.reset(self._previous)
-        self.end()
+        _PERMIT.reset(self._previous)
+        self.release()
 
-    def end(self) -> None:
+    def release(self) -> None:
         for slot in self._slots:
             slot.release()
         self._slots = ()
 
 
 class OpeningQueue:
-    """Gives turns to each group of callers in rotation, and within a group to each caller."""
+    """Gives permits to each group of callers in rotation, and within a group to each caller."""
 
     def __init__(self) -> None:
         self._slots = asyncio.Semaphore(MAX_OPENINGS)
@@ -76,7 +76,7 @@ class OpeningQueue:
         self._caller_slots = WeakValueDictionary[Hashable, asyncio.Semaphore]()
         self._group_locks = WeakValueDictionary[Hashable, asyncio.Lock]()
 
-    async def wait_for_turn(self, group: Hashable, caller: Hashable) -> Turn:
+    async def wait_for_permit(self, group: Hashable, caller: Hashable) -> OpeningPermit:
         # Locks and semaphores serve their waiters in order. Only a few listeners of each caller
         # wait for the lock of its group, and only one listener of each group waits for a slot.
         caller_slots = self._caller_slots.setdefault(caller, asyncio.Semaphore(MAX_OPENINGS))
@@ -87,8 +87,8 @@ class OpeningQueue:
         except asyncio.CancelledError:
             caller_slots.release()
             raise
-        return Turn(
-            _TimedSlot(self._slots, MAX_TURN_S), _TimedSlot(caller_slots, MAX_CALLER_TURN_S)
+        return OpeningPermit(
+            _TimedSlot(self._slots, MAX_PERMIT_S), _TimedSlot(caller_slots, MAX_CALLER_PERMIT_S)
         )
 
 

@@ -14,7 +14,7 @@ from photo_pipeline.api.access.end_users.upload_urls import TOKEN
 from photo_pipeline.api.endpoints.photos.status import get_photo, get_status, long_poll_deadline
 from photo_pipeline.api.endpoints.streams.server_sent_events import stream_events
 from photo_pipeline.api.endpoints.streams.websocket import stream_all, stream_status
-from photo_pipeline.api.http.opening_queue import OPENING_QUEUE, Turn
+from photo_pipeline.api.http.opening_queue import OPENING_QUEUE, OpeningPermit
 from photo_pipeline.api.streaming.open_files import is_near_fd_limit, refuse_stream
 
 _STREAMS: Final = frozenset(each.handler for each in (stream_all, stream_status, stream_events))
@@ -36,7 +36,7 @@ class _Credential(NamedTuple):
 
 @web.middleware
 async def queue_listeners(request: web.Request, handler: Handler) -> web.StreamResponse:
-    """Let a stream or a long poll wait for its turn to open.
+    """Let a stream or a long poll wait for its permit to open.
 
     This must run before ``authorize``: its lookups are a part of the load, and a token may be
     revoked during the wait.
@@ -45,24 +45,24 @@ async def queue_listeners(request: web.Request, handler: Handler) -> web.StreamR
     if endpoint in _STREAMS:
         if is_near_fd_limit(request):
             return refuse_stream(request)
-        return await _call_in_turn(request, handler, deadline=None)
+        return await _call_with_permit(request, handler, deadline=None)
     if endpoint in _STATUS_REQUESTS and (deadline := long_poll_deadline(request)):
-        return await _call_in_turn(request, handler, deadline)
+        return await _call_with_permit(request, handler, deadline)
     return await handler(request)
 
 
-async def _call_in_turn(
+async def _call_with_permit(
     request: web.Request, handler: Handler, deadline: float | None
 ) -> web.StreamResponse:
-    """Call *handler* when *request* has its turn, or at the *deadline* without a slot."""
+    """Call *handler* when *request* has its permit, or at the *deadline* without a slot."""
     queue = request.app[OPENING_QUEUE]
     credential = _credential(request)
     try:
         async with asyncio.timeout_at(deadline):
-            turn = await queue.wait_for_turn(group=credential.kind, caller=credential)
+            permit = await queue.wait_for_permit(group=credential.kind, caller=credential)
     except TimeoutError:
-        turn = Turn()
-    with turn:
+        permit = OpeningPermit()
+    with permit:
         # Skip a client that has given up, or its retries would keep the queue from shrinking.
         if request.transport is None:
             raise ConnectionResetError

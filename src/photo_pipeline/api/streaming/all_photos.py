@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Final
 
 from photo_pipeline.api.access.end_users.owner_scope import shown
-from photo_pipeline.api.http.opening_queue import end_turn
+from photo_pipeline.api.http.opening_queue import release_permit
 from photo_pipeline.api.streaming.change_feed import OVERLAP, SWEEP_INTERVAL_S, ClientTooSlow, Inbox
 from photo_pipeline.api.streaming.frames import Frame, SnapshotOfAll, change_frame
 from photo_pipeline.api.streaming.summaries import RecentSummaries
@@ -107,7 +107,7 @@ async def stream_all_photos(
             # Let other tasks run: MongoDB returns thousands of photos at once, and writing to a
             # fast client never blocks.
             await asyncio.sleep(0)
-    end_turn()
+    release_permit()
     while True:
         changes, overflowed = await _waiting_changes(inbox)
         new_changes = [

@@ -15,7 +15,7 @@ from typing import Final
 import structlog
 from pydantic import TypeAdapter, ValidationError
 
-from photo_pipeline.api.http.opening_queue import end_turn
+from photo_pipeline.api.http.opening_queue import release_permit
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.domain.messages.bodies import StatusEvent, StatusHint
 from photo_pipeline.domain.values.status import EventType
@@ -77,7 +77,7 @@ class Hints:
         Return None if a poll finds that the photo differs from *known*, that its run has ended, or
         that *closed* is true.
         """
-        end_turn()  # a client that asks for a hint has finished opening
+        release_permit()  # a client that asks for a hint has finished opening
         if not self._hints:
             await self._wait(known, closed)
         return self._hints.popleft() if self._hints else None

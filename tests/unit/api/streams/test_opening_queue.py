@@ -1,4 +1,4 @@
-"""Listeners take turns to open, and keep no document afterwards."""
+"""Listeners open a few at a time, and keep no document afterwards."""
 
 import asyncio
 import gc
@@ -19,13 +19,13 @@ from photo_pipeline.api.access.end_users.owner_slots import LIMITS, Limit
 from photo_pipeline.api.endpoints.photos import status
 from photo_pipeline.api.http import opening_queue
 from photo_pipeline.api.http.opening_queue import (
-    MAX_CALLER_TURN_S,
+    MAX_CALLER_PERMIT_S,
     MAX_OPENINGS,
-    MAX_TURN_S,
+    MAX_PERMIT_S,
     OPENING_QUEUE,
+    OpeningPermit,
     OpeningQueue,
-    Turn,
-    end_turn,
+    release_permit,
 )
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming.frames import Frame
@@ -51,14 +51,14 @@ LISTENERS = (
 
 
 async def opening_times(callers: list[tuple[str, str]], opening_s: float) -> list[float]:
-    """Return when each of *callers*, who all arrive at once, gets its turn."""
+    """Return when each of *callers*, who all arrive at once, gets its permit."""
     queue = OpeningQueue()
 
     async def open_stream(group: str, caller: str) -> float:
-        with await queue.wait_for_turn(group, caller):
+        with await queue.wait_for_permit(group, caller):
             began_at = asyncio.get_running_loop().time()
             await asyncio.sleep(opening_s)
-            end_turn()
+            release_permit()
             await asyncio.sleep(3600)
         return began_at
 
@@ -69,18 +69,20 @@ async def opening_times(callers: list[tuple[str, str]], opening_s: float) -> lis
 
 
 @pytest.mark.parametrize(
-    ("callers", "opening_s", "turn_s"),
+    ("callers", "opening_s", "permit_s"),
     [
         ("abcdefghijkl", 0.01, 0.01),
-        ("abcdefghijkl", 60, MAX_TURN_S),
+        ("abcdefghijkl", 60, MAX_PERMIT_S),
         ("aaaaaaaaaaaa", 1, 1),
-        ("aaaaaaaaaaaa", 60, MAX_CALLER_TURN_S),
+        ("aaaaaaaaaaaa", 60, MAX_CALLER_PERMIT_S),
     ],
 )
 @in_simulated_time
-async def test_few_open_at_a_time_and_slow_ones_lose_their_turn(callers, opening_s, turn_s) -> None:
+async def test_few_open_at_a_time_and_slow_ones_lose_their_permit(
+    callers, opening_s, permit_s
+) -> None:
     times = await opening_times([("key", caller) for caller in callers], opening_s)
-    assert times == pytest.approx([n // MAX_OPENINGS * turn_s for n in range(len(times))])
+    assert times == pytest.approx([n // MAX_OPENINGS * permit_s for n in range(len(times))])
 
 
 @pytest.mark.parametrize(
@@ -104,15 +106,15 @@ class Site:
     photo: PhotoLifecycle
     stack: AsyncExitStack
     arrived: list[web.Request] = field(default_factory=list)
-    turns: list[str] = field(default_factory=list)  # the secret of each request that got a turn
-    taken_turns: list[Turn] = field(default_factory=list)
+    permits: list[str] = field(default_factory=list)  # the secret of each request that got a permit
+    taken_permits: list[OpeningPermit] = field(default_factory=list)
 
-    async def take_all_turns(self) -> None:
+    async def take_all_permits(self) -> None:
         for _ in range(MAX_OPENINGS):
-            self.taken_turns.append(await self.app[OPENING_QUEUE].wait_for_turn("test", "test"))
+            self.taken_permits.append(await self.app[OPENING_QUEUE].wait_for_permit("test", "test"))
 
-    def free_a_turn(self) -> None:
-        self.taken_turns.pop().end()
+    def free_a_permit(self) -> None:
+        self.taken_permits.pop().release()
 
     async def listen(self, caller: Caller, path: str) -> asyncio.Task:
         """Send a request, and wait until it has arrived; the task returns its response."""
@@ -130,11 +132,11 @@ class Site:
 
 @pytest.fixture
 async def site(world: World, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Site]:
-    monkeypatch.setattr(opening_queue, "MAX_TURN_S", 3600)
-    monkeypatch.setattr(opening_queue, "MAX_CALLER_TURN_S", 3600)
+    monkeypatch.setattr(opening_queue, "MAX_PERMIT_S", 3600)
+    monkeypatch.setattr(opening_queue, "MAX_CALLER_PERMIT_S", 3600)
     access = AccessControl(sessions=FakeSessions(), keyring=Keyring(parse_keys(KEYS)))
     app = api_over(world, access=access)
-    arrived, turns = [], []
+    arrived, permits = [], []
 
     @web.middleware
     async def note_arrival(request, handler):
@@ -142,12 +144,12 @@ async def site(world: World, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[S
         return await handler(request)
 
     @web.middleware
-    async def note_turn(request, handler):
-        turns.append(request.headers["Authorization"].removeprefix("Bearer "))
+    async def note_permit(request, handler):
+        permits.append(request.headers["Authorization"].removeprefix("Bearer "))
         return await handler(request)
 
     app.middlewares.insert(0, note_arrival)
-    app.middlewares.append(note_turn)
+    app.middlewares.append(note_permit)
     photo = await PhotoLifecycle.begin(world.photos, make_photo(owner="ada"))
     async with (
         asyncio.timeout(DEADLINE_S),
@@ -157,69 +159,69 @@ async def site(world: World, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[S
     ):
         operator = Caller(http, str(server.make_url("")), OPERATOR)
         ada = await operator.token("ada")
-        turns.clear()
-        yield Site(app, server, operator, ada, photo, stack, arrived, turns)
+        permits.clear()
+        yield Site(app, server, operator, ada, photo, stack, arrived, permits)
 
 
 @pytest.mark.mongodb
-async def test_listeners_wait_for_one_turn_and_other_requests_pass(site: Site) -> None:
-    await site.take_all_turns()
+async def test_listeners_wait_for_one_permit_and_other_requests_pass(site: Site) -> None:
+    await site.take_all_permits()
     for path in LISTENERS:
         await site.listen(site.ada, path)
     assert await site.operator.status(f"/status/{site.photo.id}") == 200
     assert await site.operator.status(f"/status/{site.photo.id}?wait=0") == 200
     assert await site.operator.status(f"/status/{site.photo.id}?wait=soon") == 400
     assert (await site.operator.upload(PHOTO))[0] == 202
-    assert site.ada.secret not in site.turns
+    assert site.ada.secret not in site.permits
     for _ in range(MAX_OPENINGS):
-        site.free_a_turn()
-    await until(lambda: site.turns.count(site.ada.secret) == len(LISTENERS) and site.is_idle())
+        site.free_a_permit()
+    await until(lambda: site.permits.count(site.ada.secret) == len(LISTENERS) and site.is_idle())
 
 
 @pytest.mark.mongodb
 async def test_key_and_another_owner_pass_the_streams_of_one_owner(site: Site) -> None:
     ben = await site.operator.token("ben")
-    await site.take_all_turns()
-    site.turns.clear()
+    await site.take_all_permits()
+    site.permits.clear()
     streams = [await site.listen(each, "/ws") for each in (*[site.ada] * 10, ben, site.operator)]
-    site.free_a_turn()
+    site.free_a_permit()
     await asyncio.gather(*streams)
-    assert site.turns.index(OPERATOR) == 1
-    assert site.turns.index(ben.secret) == 1 + MAX_OPENINGS
+    assert site.permits.index(OPERATOR) == 1
+    assert site.permits.index(ben.secret) == 1 + MAX_OPENINGS
 
 
 @pytest.mark.mongodb
-async def test_long_polls_above_an_owners_limit_hold_no_turn(site: Site, monkeypatch) -> None:
+async def test_long_polls_above_an_owners_limit_hold_no_permit(site: Site, monkeypatch) -> None:
     monkeypatch.setitem(LIMITS, "GET /status/{id}", Limit("polls", running=1, waiting=100))
     for _ in range(2 * MAX_OPENINGS):
         await site.listen(site.ada, "/status/{id}?wait=60")
     stream = await site.listen(site.ada, "/events/{id}")
     assert (await stream).status == 200
-    assert len(site.turns) == 2  # the other long polls still wait
+    assert len(site.permits) == 2  # the other long polls still wait
 
 
 @pytest.mark.mongodb
 async def test_key_that_is_removed_during_the_wait_gets_no_snapshot(site: Site) -> None:
-    await site.take_all_turns()
+    await site.take_all_permits()
     stream = await site.listen(site.operator, "/events/{id}")
     site.app[ACCESS].keyring.keys = parse_keys(key_line("other", Scope, make_key()))
-    site.free_a_turn()
+    site.free_a_permit()
     assert (await stream).status == 401
 
 
 @pytest.mark.mongodb
 async def test_client_that_has_left_is_skipped(site: Site) -> None:
-    await site.take_all_turns()
+    await site.take_all_permits()
     (await site.listen(site.ada, "/events/{id}")).cancel()
     await until(lambda: site.arrived[-1].transport is None)
     stream = await site.listen(site.operator, "/events/{id}")
-    site.free_a_turn()
+    site.free_a_permit()
     assert (await stream).status == 200
-    assert site.turns == [OPERATOR]
+    assert site.permits == [OPERATOR]
 
 
 @pytest.mark.mongodb
-async def test_client_that_leaves_during_its_turn_is_no_error(site: Site, monkeypatch) -> None:
+async def test_client_that_leaves_during_its_permit_is_no_error(site: Site, monkeypatch) -> None:
     site.server.runner.server.handler_cancellation = False  # as in production
     photos = site.app[SERVICES].stores.photos
     get = photos.get
@@ -240,8 +242,8 @@ async def test_client_that_leaves_during_its_turn_is_no_error(site: Site, monkey
 
 
 @pytest.mark.mongodb
-async def test_long_poll_responds_in_time_without_a_turn(site: Site, monkeypatch) -> None:
-    await site.take_all_turns()
+async def test_long_poll_responds_in_time_without_a_permit(site: Site, monkeypatch) -> None:
+    await site.take_all_permits()
     monkeypatch.setattr(status, "MAX_POLL_S", 0.05)
     poll = await site.listen(site.ada, "/status/{id}?wait=60")
     monkeypatch.setattr(status, "MAX_POLL_S", 3600)  # the wait must not begin again
@@ -249,7 +251,7 @@ async def test_long_poll_responds_in_time_without_a_turn(site: Site, monkeypatch
     assert (await poll).status == 200
     for _ in range(MAX_OPENINGS):  # the caller has lost no slot
         await site.ada.status("/status/unknown?wait=0.001")
-    site.free_a_turn()
+    site.free_a_permit()
     assert await site.ada.status("/events/unknown") == 404
 
 
@@ -282,7 +284,7 @@ async def test_waiting_listeners_keep_no_document(site: Site) -> None:
     before = documents()
     for path in LISTENERS:
         await site.listen(site.ada, path)
-    await until(lambda: len(site.turns) == len(LISTENERS) and site.is_idle())
+    await until(lambda: len(site.permits) == len(LISTENERS) and site.is_idle())
     assert documents() <= before
     await site.photo.turn()  # without a hint, so that the listeners read the photo again
     hint = await site.photo.turn()

@@ -12,7 +12,7 @@ from aiohttp.typedefs import Handler
 
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.access.rules import call_of
-from photo_pipeline.api.http.opening_queue import end_turn
+from photo_pipeline.api.http.opening_queue import release_permit
 from photo_pipeline.errors import OverloadedError
 
 
@@ -63,7 +63,7 @@ class OwnerSlots:
         try:
             semaphore = self._semaphores.setdefault(key, asyncio.Semaphore(limit.running))
             if semaphore.locked():
-                end_turn()  # a long poll that waits here must not hold up the user's streams
+                release_permit()  # a long poll that waits here must not hold up the user's streams
             async with semaphore:
                 yield
         finally:

@@ -118,7 +118,7 @@ def _etag(photo: Photo, public_url: PublicUrl) -> str:
 def long_poll_deadline(request: web.Request) -> float | None:
     """Return the event loop's time at which a long poll must end; None for another request.
 
-    The first call sets the deadline, so that the wait for a turn to open counts too.
+    The first call sets the deadline, so that the wait for a permit to open counts too.
     """
     try:
         wait_s = read_query(request, StatusQuery).wait if request.query else 0

@@ -16,7 +16,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import ID, STREAM, in_query
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.streams.frames import ALL_PHOTOS, ONE_PHOTO, SINCE
-from photo_pipeline.api.http.opening_queue import end_turn
+from photo_pipeline.api.http.opening_queue import release_permit
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming import all_photos
 from photo_pipeline.api.streaming.change_feed import ClientTooSlow
@@ -70,7 +70,7 @@ async def stream_all(request: web.Request) -> web.WebSocketResponse:
     async def shared_snapshot() -> all_photos.FirstFrame:
         # A hundred tabs that reconnect after a restart need one snapshot, not a hundred.
         if not current_owner():
-            end_turn()  # so that further tabs can join; ``share`` reads one snapshot at a time
+            release_permit()  # so that more tabs can join; ``share`` reads one snapshot at a time
         read = partial(all_photos.read_snapshot, services.stores.photos, public_url)
         return await services.recent.share(("newest photos", public_url), read)
 
