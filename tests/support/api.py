@@ -21,7 +21,7 @@ from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.api.streaming.throughput import StageThroughput
-from photo_pipeline.domain.messages.bodies import DryRunResponse
+from photo_pipeline.domain.messages.bodies import TrialAnswer
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.errors import SearchUnavailableError, TrialUnansweredError
@@ -82,7 +82,7 @@ async def _nothing_there(*_: object) -> int:
     return 0
 
 
-async def _no_response(*_: object) -> DryRunResponse:
+async def _no_response(*_: object) -> TrialAnswer:
     raise TrialUnansweredError
 
 

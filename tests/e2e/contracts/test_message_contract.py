@@ -11,7 +11,7 @@ import aio_pika
 import pytest
 from aio_pika.abc import AbstractIncomingMessage
 
-from photo_pipeline.domain.messages.bodies import DryRunMessage, OutcomeEvent, WorkMessage
+from photo_pipeline.domain.messages.bodies import OutcomeEvent, TrialMessage, WorkMessage
 from photo_pipeline.domain.messages.search import SearchRequest
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.trace_context import Trace
@@ -148,7 +148,7 @@ async def _succeed_and_fail(fleet: Fleet, api: RoleProcess, tmp_path: Path) -> N
 
 
 async def _try_out(url: str, names: Names, work: WorkMessage) -> None:
-    dry_run = DryRunMessage(
+    dry_run = TrialMessage(
         photo_id=work.photo_id, stage="resize", answer_before=utc_now() + timedelta(seconds=30)
     )
     assert (await ask_worker(url, names, dry_run, Trace(TRACE))).error is None

@@ -11,7 +11,7 @@ import pytest
 from aio_pika.abc import AbstractChannel
 from structlog.testing import capture_logs
 
-from photo_pipeline.domain.messages.bodies import DryRunMessage, DryRunResponse
+from photo_pipeline.domain.messages.bodies import TrialAnswer, TrialMessage
 from photo_pipeline.domain.messages.dead_letters.records import dead_letter_id
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.trace_context import Trace
@@ -141,18 +141,18 @@ async def test_a_dead_letter_behind_thousands_is_removed(dead: Dead) -> None:
     assert await dead.queues.remove_dead_messages("first", [last_id]) == 1
 
 
-def _dry_run(seconds: float) -> DryRunMessage:
+def _dry_run(seconds: float) -> TrialMessage:
     before = utc_now() + timedelta(seconds=seconds)
-    return DryRunMessage(photo_id="p", stage="first", answer_before=before)
+    return TrialMessage(photo_id="p", stage="first", answer_before=before)
 
 
 async def test_dry_run_returns_the_response_of_a_worker(dead: Dead) -> None:
-    response = DryRunResponse(
+    response = TrialAnswer(
         photo_id="p", stage="first", worker="w", version="1", work_ms=3, error=None
     )
 
     async def handle(delivery: Delivery) -> Settlement:
-        assert DryRunMessage.decode(delivery.body).photo_id == delivery.correlation_id
+        assert TrialMessage.decode(delivery.body).photo_id == delivery.correlation_id
         assert delivery.reply_to is not None
         for _ in range(2):  # a repeat changes nothing
             await dead.publisher.reply(response, to=delivery.reply_to, trace=Trace(TRACE))

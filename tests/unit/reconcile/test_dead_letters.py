@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.messages.bodies import DryRunMessage, DryRunResponse, first_message
+from photo_pipeline.domain.messages.bodies import TrialAnswer, TrialMessage, first_message
 from photo_pipeline.domain.messages.dead_letters.records import CaseState, DeadLetterRecord
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.values.status import PhotoStatus
@@ -182,20 +182,20 @@ class Replies:
     """Records the responses to dry runs."""
 
     def __init__(self) -> None:
-        self.responses: list[DryRunResponse] = []
+        self.responses: list[TrialAnswer] = []
 
-    async def reply(self, response: DryRunResponse, *, to: str, trace: Trace) -> None:
+    async def reply(self, response: TrialAnswer, *, to: str, trace: Trace) -> None:
         assert to == "asker"
         self.responses.append(response)
 
 
-def _dry_run_message(photo: Photo, seconds: float = 60) -> DryRunMessage:
-    return DryRunMessage(
+def _dry_run_message(photo: Photo, seconds: float = 60) -> TrialMessage:
+    return TrialMessage(
         photo_id=photo.id, stage="first", answer_before=utc_now() + timedelta(seconds=seconds)
     )
 
 
-def _request(message: DryRunMessage, *, redelivered: bool = False) -> Delivery:
+def _request(message: TrialMessage, *, redelivered: bool = False) -> Delivery:
     return Delivery(
         body=message.encode(),
         headers={"traceparent": TRACE},

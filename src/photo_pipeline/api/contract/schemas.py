@@ -1,7 +1,7 @@
 """Build JSON documents that refer to Pydantic models by their schemas."""
 
 import json
-from typing import Any, Final, cast
+from typing import Any, Final
 
 from pydantic import BaseModel
 from pydantic.json_schema import GenerateJsonSchema, models_json_schema
@@ -9,13 +9,6 @@ from pydantic.json_schema import GenerateJsonSchema, models_json_schema
 Json = dict[str, Any]
 
 SCHEMAS: Final = "#/components/schemas/"
-
-RELEASED_NAMES: Final = {
-    "DryRunError": "TrialError",
-    "DryRunMessage": "TrialMessage",
-    "DryRunResponse": "TrialAnswer",
-}
-"""Renamed models keep their schema names, because generated clients use them."""
 
 
 def with_schemas(
@@ -41,8 +34,4 @@ def with_schemas(
     )
     components = resolved.setdefault("components", {})
     components["schemas"] = {**schemas["$defs"], **components.get("schemas", {})}
-    text = json.dumps(resolved)
-    for name, released in RELEASED_NAMES.items():
-        # With the closing quote, the name matches at the end of a key, a title or a reference.
-        text = text.replace(f'{name}"', f'{released}"')
-    return cast("Json", json.loads(text))
+    return resolved

@@ -16,7 +16,7 @@ from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.summaries import RecentSummaries
 from photo_pipeline.api.streaming.throughput import StageThroughput
-from photo_pipeline.domain.messages.bodies import DryRunMessage, DryRunResponse
+from photo_pipeline.domain.messages.bodies import TrialAnswer, TrialMessage
 from photo_pipeline.domain.messages.search import AskSearch
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.preset_plans import Plans
@@ -48,7 +48,7 @@ class Services:
     blobs: Blobs
     stage_pauses: MongoStagePauses
     remove_dead_messages: RemoveDeadMessages
-    ask_worker: Callable[[DryRunMessage, Trace], Awaitable[DryRunResponse]]
+    ask_worker: Callable[[TrialMessage, Trace], Awaitable[TrialAnswer]]
     ask_search: AskSearch
     publisher: Publisher
     hint_router: HintRouter

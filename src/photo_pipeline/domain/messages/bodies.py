@@ -100,7 +100,7 @@ def first_message(photo: Photo) -> WorkMessage:
     )
 
 
-class DryRunMessage(Message):
+class TrialMessage(Message):
     """A request for a dry run: would *stage* succeed now with a photo that it failed on?
 
     A worker runs the stage, stores nothing and responds. Responses after ``answer_before`` are
@@ -113,7 +113,7 @@ class DryRunMessage(Message):
     answer_before: datetime
 
 
-class DryRunError(BaseModel, frozen=True):
+class TrialError(BaseModel, frozen=True):
     """Why the dry run failed; an equal ``fingerprint`` means the same error as before."""
 
     code: str
@@ -122,7 +122,7 @@ class DryRunError(BaseModel, frozen=True):
     fingerprint: str
 
 
-class DryRunResponse(Message):
+class TrialAnswer(Message):
     """The result of a dry run, successful without an ``error``; it took ``work_ms``."""
 
     photo_id: str
@@ -130,7 +130,7 @@ class DryRunResponse(Message):
     worker: str
     version: str
     work_ms: int
-    error: DryRunError | None
+    error: TrialError | None
 
 
 class SizeMessage(Message):

@@ -5,7 +5,7 @@ import asyncio
 from aio_pika.abc import AbstractIncomingMessage
 from aio_pika.exceptions import PublishError
 
-from photo_pipeline.domain.messages.bodies import DryRunMessage, DryRunResponse
+from photo_pipeline.domain.messages.bodies import TrialAnswer, TrialMessage
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.errors import MalformedMessageError, TrialUnansweredError
@@ -14,9 +14,7 @@ from photo_pipeline.pipeline.broker.publisher import CONFIRM_TIMEOUT_S, as_messa
 from photo_pipeline.pipeline.broker.topology import Names
 
 
-async def ask_worker(
-    url: str, names: Names, message: DryRunMessage, trace: Trace
-) -> DryRunResponse:
+async def ask_worker(url: str, names: Names, message: TrialMessage, trace: Trace) -> TrialAnswer:
     """Send *message* to a worker of its stage and return the response.
 
     Dry runs are rare, so each call opens a connection, whose end deletes the reply queue.
@@ -51,10 +49,10 @@ async def ask_worker(
             return await _first(received_bodies, message.stage, limit_s)
 
 
-async def _first(responses: asyncio.Queue[bytes], stage: str, limit_s: float) -> DryRunResponse:
+async def _first(responses: asyncio.Queue[bytes], stage: str, limit_s: float) -> TrialAnswer:
     try:
         async with asyncio.timeout(limit_s):
-            return DryRunResponse.decode(await responses.get())
+            return TrialAnswer.decode(await responses.get())
     except TimeoutError:
         raise TrialUnansweredError(
             f"no worker for stage {stage} responded within {limit_s:.0f} s"

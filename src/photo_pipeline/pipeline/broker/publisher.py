@@ -17,11 +17,11 @@ from aio_pika.exceptions import DeliveryError, PublishError
 from photo_pipeline import __version__
 from photo_pipeline.domain.messages.amqp_headers import ROUTING_KEYS
 from photo_pipeline.domain.messages.bodies import (
-    DryRunResponse,
     OutcomeEvent,
     SizeMessage,
     StatusEvent,
     StatusHint,
+    TrialAnswer,
     WorkMessage,
 )
 from photo_pipeline.domain.messages.search import SearchResponse
@@ -49,7 +49,7 @@ CONTENT_TYPE: Final = "application/json"
 CONTENT_ENCODING: Final = "utf-8"
 DELIVERY_MODE: Final = DeliveryMode.PERSISTENT
 
-Reply = DryRunResponse | SearchResponse
+Reply = TrialAnswer | SearchResponse
 
 
 class EventRefusedError(BrokerUnavailableError):
@@ -162,7 +162,7 @@ class Publisher:
 
     async def reply(self, response: Reply, *, to: str, trace: Trace) -> None:
         """Respond to a request. Tries once and never raises: the client may have given up."""
-        photo_id = response.photo_id if isinstance(response, DryRunResponse) else None
+        photo_id = response.photo_id if isinstance(response, TrialAnswer) else None
         message = as_message(response.encode(), photo_id=photo_id, headers=trace.headers())
         try:
             await self._once(exchange="", key=to, message=message, mandatory=False)

@@ -9,7 +9,7 @@ from typing import Final
 import structlog
 
 from photo_pipeline import __version__
-from photo_pipeline.domain.messages.bodies import DryRunError, DryRunMessage, DryRunResponse
+from photo_pipeline.domain.messages.bodies import TrialAnswer, TrialError, TrialMessage
 from photo_pipeline.domain.messages.dead_letters.error_origin import fingerprint, origin_of
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import MalformedMessageError
@@ -33,7 +33,7 @@ class DryRuns:
         if delivery.reply_to is None:
             return await self.consumer(delivery)
         try:
-            request = DryRunMessage.decode(delivery.body)
+            request = TrialMessage.decode(delivery.body)
         except MalformedMessageError:
             return await self.consumer(delivery)
         # A redelivered dry run has probably crashed a worker, so it is dropped.
@@ -43,7 +43,7 @@ class DryRuns:
             await publisher.reply(response, to=delivery.reply_to, trace=delivery.trace)
         return Settlement.ACK
 
-    async def _try_stage(self, request: DryRunMessage) -> DryRunResponse:
+    async def _try_stage(self, request: TrialMessage) -> TrialAnswer:
         started = time.monotonic()
         failure = None
         try:
@@ -53,13 +53,13 @@ class DryRuns:
         except Exception as error:  # noqa: BLE001  # any error is the result
             reason = stage_error(error)
             origin = origin_of(error)
-            failure = DryRunError(
+            failure = TrialError(
                 code=reason.code,
                 message=reason.message,
                 type=origin.type,
                 fingerprint=fingerprint(self.consumer.name, reason.code, origin),
             )
-        response = DryRunResponse(
+        response = TrialAnswer(
             photo_id=request.photo_id,
             stage=self.consumer.name,
             worker=self.consumer.worker,

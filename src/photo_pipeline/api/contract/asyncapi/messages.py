@@ -15,12 +15,12 @@ from photo_pipeline.domain.messages.amqp_headers import (
     StatusHeaders,
 )
 from photo_pipeline.domain.messages.bodies import (
-    DryRunMessage,
-    DryRunResponse,
     OutcomeEvent,
     SizeMessage,
     StatusEvent,
     StatusHint,
+    TrialAnswer,
+    TrialMessage,
     WorkMessage,
 )
 from photo_pipeline.domain.messages.search import SearchRequest, SearchResponse
@@ -50,9 +50,9 @@ WORK: Final = MessageSpec(
     "work", "A photo that waits for a stage, with the remaining stages.", WorkMessage, (Headers,)
 )
 DRY_RUN: Final = MessageSpec(
-    "trial", "A request for a dry run; `reply_to` names the reply queue.", DryRunMessage, (Headers,)
+    "trial", "A request for a dry run; `reply_to` names the reply queue.", TrialMessage, (Headers,)
 )
-DRY_RUN_REPLY: Final = MessageSpec("trialAnswer", "The result of a dry run.", DryRunResponse)
+DRY_RUN_REPLY: Final = MessageSpec("trialAnswer", "The result of a dry run.", TrialAnswer)
 SIZE: Final = MessageSpec(
     "size", "A request for an on-demand size. It expires after 2 s.", SizeMessage, (Headers,)
 )

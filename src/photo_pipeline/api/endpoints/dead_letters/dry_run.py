@@ -7,7 +7,7 @@ from pydantic import BaseModel
 
 from photo_pipeline import errors
 from photo_pipeline.api.services import Services
-from photo_pipeline.domain.messages.bodies import DryRunError, DryRunMessage
+from photo_pipeline.domain.messages.bodies import TrialError, TrialMessage
 from photo_pipeline.domain.messages.dead_letters import replay
 from photo_pipeline.domain.messages.dead_letters.records import DeadLetterRecord
 from photo_pipeline.domain.photo import Photo, utc_now
@@ -27,7 +27,7 @@ class DeadLetterTrial(BaseModel):
     worker: str
     version: str
     work_ms: int
-    error: DryRunError | None
+    error: TrialError | None
 
 
 async def dry_run(services: Services, selection: DeadLetterSelection) -> DeadLetterTrial:
@@ -42,7 +42,7 @@ async def dry_run(services: Services, selection: DeadLetterSelection) -> DeadLet
     if not queue_counts[queue].consumers:
         raise errors.TrialUnansweredError(f"no worker is running for stage {record.stage}")
     timeout_s = services.settings.work.stage_timeout_s + MARGIN_S
-    request = DryRunMessage(
+    request = TrialMessage(
         photo_id=photo.id,
         stage=record.stage,
         answer_before=utc_now() + timedelta(seconds=timeout_s),
