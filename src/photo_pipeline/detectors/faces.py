@@ -97,12 +97,11 @@ class _Level(NamedTuple):
 
 
 def detect(
-    cascade: Session, picture: Image.Image, thresholds: Thresholds, effort: Effort = USUAL
+    session: Session, picture: Image.Image, thresholds: Thresholds, effort: Effort = USUAL
 ) -> Facts:
     """Return ``faces``, highest score first: box, score (0 to 1) and landmarks.
 
-    *cascade* is the YuNet session; its name is kept for compatibility. A long picture is searched
-    in pieces, because as a whole it would be shrunk to a thin strip.
+    A long picture is searched in pieces, because as a whole it would be shrunk to a thin strip.
 
     If there is no face, the same scan may yield ``doubtful_faces``, such as profiles and the heads
     of pets. Only crops follow these boxes.
@@ -119,7 +118,7 @@ def detect(
     for piece in pieces:
         image = shrink(picture, scan_size, piece, by=kernel)
         corner = np.array(piece[:2], np.float32) * scale
-        scans.append((corner, _scan_levels(cascade, image, min_score)))
+        scans.append((corner, _scan_levels(session, image, min_score)))
     whole_size = (picture.width * scale, picture.height * scale) if len(pieces) > 1 else scan_size
     faces = _faces(scans, whole_size, min_score, effort)
     if faces or effort.in_doubt:

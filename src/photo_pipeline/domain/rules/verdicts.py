@@ -51,7 +51,7 @@ _NEW_WATERMARK: Final = "its watermark has changed since its approval"
 
 def on_upload(preset: Preset, blocklist_label: str | None, at: datetime) -> Moderation | None:
     """Return the verdict of a new photo."""
-    return awaiting(preset.gate, known=blocklist_label, at=at)
+    return awaiting(preset.gate, blocklist_label=blocklist_label, at=at)
 
 
 def on_run(
@@ -68,12 +68,14 @@ def on_run(
         before = for_review(Moderation(gate=photo.preset.gate), FLAGGED, at)
     if was_uncovered(photo) and before and has_left_blocklist(before, blocklist_label):
         before = on_uncovering(None, before.gate, at)
-    initial = awaiting(preset.gate, before, known=blocklist_label, at=at)
+    initial = awaiting(preset.gate, before, blocklist_label=blocklist_label, at=at)
     if initial is None:
         return None
     if reuses_detection:  # detection will not run again, so judge its earlier results now
         facts = _findings(photo.model_copy(update={"preset": preset}))
-        return after_detection(initial, facts, at, moves=photo.moves, known=blocklist_label)
+        return after_detection(
+            initial, facts, at, moves=photo.moves, blocklist_label=blocklist_label
+        )
     if photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
         return photo.moderation.model_copy(update={"gate": preset.gate})
     return initial
@@ -130,8 +132,10 @@ def on_detection(
         before = after_hold(before, at)
     if first_run and before is not None:
         # The blocklist may have changed since the upload.
-        before = awaiting(before.gate, before, known=blocklist_label, at=at)
-    return after_detection(before, with_flags(facts, flags), at, moves=moves, known=blocklist_label)
+        before = awaiting(before.gate, before, blocklist_label=blocklist_label, at=at)
+    return after_detection(
+        before, with_flags(facts, flags), at, moves=moves, blocklist_label=blocklist_label
+    )
 
 
 def missing_check(facts: Mapping[str, Any], at: datetime) -> str | None:
@@ -198,8 +202,10 @@ def on_replacement(
     # A photo that the blocklist holds stays held, although its new file may match no entry.
     holding_label = blocklist_label or blocklist_label_of(photo.moderation)
     before = _with_open_hold(photo, new.moderation, at)
-    initial = awaiting(new.preset.gate, before, known=holding_label, at=at)
-    return after_detection(initial, _findings(new), at, moves=new.moves, known=blocklist_label)
+    initial = awaiting(new.preset.gate, before, blocklist_label=holding_label, at=at)
+    return after_detection(
+        initial, _findings(new), at, moves=new.moves, blocklist_label=blocklist_label
+    )
 
 
 def on_report(before: Moderation | None, report: Report, at: datetime) -> Moderation | None:
@@ -361,7 +367,9 @@ def _without_decision(photo: Photo, blocklist_label: str | None, at: datetime) -
     """Return the verdict that detection and the blocklist give *photo*."""
     before = photo.moderation or Moderation(gate=Gate.OFF)
     pending = Moderation(gate=before.gate)
-    detected = judged(pending, _findings(photo), at, moves=photo.moves, known=blocklist_label)
+    detected = judged(
+        pending, _findings(photo), at, moves=photo.moves, blocklist_label=blocklist_label
+    )
     is_blocklisted = blocklist_label is not None
 
     # Check for findings too: older versions of the service could turn off a flagged photo's gate.
@@ -400,9 +408,9 @@ def on_restore(photo: Photo, blocklist_label: str | None, at: datetime) -> Moder
 def _with_blocklist(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderation | None:
     if blocklist_label is None:
         return photo.moderation
-    initial = awaiting(photo.preset.gate, photo.moderation, known=blocklist_label, at=at)
+    initial = awaiting(photo.preset.gate, photo.moderation, blocklist_label=blocklist_label, at=at)
     facts = _findings(photo)
-    return after_detection(initial, facts, at, moves=photo.moves, known=blocklist_label)
+    return after_detection(initial, facts, at, moves=photo.moves, blocklist_label=blocklist_label)
 
 
 def on_recovery(

@@ -7,8 +7,8 @@ Photos on the blocklist (``blocklist.py``) and rejected photos are held even wit
 moderator releases a held photo: another run does not, whatever its preset. But a check that could
 not run is no finding: if nothing else holds the photo, the next run judges it like a new one.
 
-In the functions below, *before* is the photo's moderation so far. The released argument *known* is
-the blocklist label: the label of the entry that the photo matches, or None if it matches no entry.
+In the functions below, *before* is the photo's moderation so far. *blocklist_label* is the label of
+the entry that the photo matches, or None if it matches no entry.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -181,13 +181,13 @@ def awaiting(
     gate: Gate,
     before: Moderation | None = None,
     *,
-    known: str | None = None,
+    blocklist_label: str | None = None,
     at: datetime | None = None,
 ) -> Moderation | None:
     """Return the moderation of a new run, or None if no gate or blocklist entry applies.
 
-    *known* is the label of a matching blocklist entry. A moderator's decision in *before* stays
-    valid, and so does a pending review. But a photo that has left the blocklist is judged anew.
+    A moderator's decision in *before* stays valid, and so does a pending review. But a photo that
+    has left the blocklist is judged anew.
     """
     if before is not None:
         loses_gate = gate is Gate.OFF and before.gate is not Gate.OFF
@@ -195,19 +195,27 @@ def awaiting(
             if loses_gate:  # a rejected photo keeps its gate, in case the rejection is withdrawn
                 return None if before.released else before
             return before.model_copy(update={"gate": gate})
-        if has_left_blocklist(before, known) and before.held_by_report:
+        if has_left_blocklist(before, blocklist_label) and before.held_by_report:
             # The blocklist no longer holds the photo, but the report still does.
             before = after_hold(Moderation(gate=before.gate), at)
         if loses_gate and only_lacks_check(before):
             before = Moderation(gate=before.gate)  # detection has not passed it
-        if before.verdict in WAITING and not has_left_blocklist(before, known):
+        if before.verdict in WAITING and not has_left_blocklist(before, blocklist_label):
             still_waiting = before if loses_gate else before.model_copy(update={"gate": gate})
-            return still_waiting if known is None else _held_by_blocklist(still_waiting, known, at)
+            return (
+                still_waiting
+                if blocklist_label is None
+                else _held_by_blocklist(still_waiting, blocklist_label, at)
+            )
         if loses_gate and not before.released:
             return Moderation(gate=before.gate, verdict=Verdict.REVIEW, reason=_LOST_GATE, at=at)
     if gate is not Gate.OFF:
         return Moderation(gate=gate)
-    return None if known is None else _held_by_blocklist(Moderation(gate=gate), known, at)
+    return (
+        None
+        if blocklist_label is None
+        else _held_by_blocklist(Moderation(gate=gate), blocklist_label, at)
+    )
 
 
 def after_hold(before: Moderation | None, at: datetime | None) -> Moderation:
@@ -269,25 +277,25 @@ def after_detection(
     at: datetime,
     *,
     moves: bool = False,
-    known: str | None = None,
+    blocklist_label: str | None = None,
 ) -> Moderation | None:
     """Return the verdict from ``judged``, but never release a photo that needs a moderator.
 
-    Return None without a gate, unless the photo is held or has the blocklist label *known*.
+    Return None without a gate, unless the photo is held or has a *blocklist_label*.
     """
     decided_or_waiting = (*BY_A_PERSON, *WAITING)
     if before is None or (before.gate is Gate.OFF and before.verdict not in decided_or_waiting):
-        if known is None:
+        if blocklist_label is None:
             return None
-        return judged(Moderation(gate=Gate.OFF), facts, at, known=known)
-    if isinstance(known, DoubtfulLabel) and _waits_for_another_reason(before):
+        return judged(Moderation(gate=Gate.OFF), facts, at, blocklist_label=blocklist_label)
+    if isinstance(blocklist_label, DoubtfulLabel) and _waits_for_another_reason(before):
         without_blocklist = after_detection(before, facts, at, moves=moves)
-        return _held_by_blocklist(without_blocklist or before, known, at)
-    after = judged(before, facts, at, moves=moves, known=known)
+        return _held_by_blocklist(without_blocklist or before, blocklist_label, at)
+    after = judged(before, facts, at, moves=moves, blocklist_label=blocklist_label)
     found_nothing = after.released or after.band is None or after.incomplete
     # Without a gate, findings hold no photo, even if a report happens to hold it.
     ignores_findings = before.gate is Gate.OFF and before.held_by_report
-    if needs_moderator(before) and known is None and (found_nothing or ignores_findings):
+    if needs_moderator(before) and blocklist_label is None and (found_nothing or ignores_findings):
         return _still_waiting(before, after)
     return after
 
@@ -312,13 +320,13 @@ def judged(
     at: datetime,
     *,
     moves: bool = False,
-    known: str | None = None,
+    blocklist_label: str | None = None,
 ) -> Moderation:
     """Return the verdict after detection, from its *facts*; a moderator's decision stays valid.
 
-    A photo with the blocklist label *known* is held. An animation (*moves*) never passes,
-    because detection does not see all frames. The facts ``unchecked`` (parts that detection
-    skipped) and ``flags`` also send a photo to review, but never block it.
+    A photo with a *blocklist_label* is held. An animation (*moves*) never passes, because detection
+    does not see all frames. The facts ``unchecked`` (parts that detection skipped) and ``flags``
+    also send a photo to review, but never block it.
     """
     detection = DetectFacts(facts)
     unsafe = detection.unsafe
@@ -328,11 +336,11 @@ def judged(
     }
     if before.verdict in BY_A_PERSON:
         return before.model_copy(update=update)
-    if isinstance(known, DoubtfulLabel) and before.gate is not Gate.OFF:
+    if isinstance(blocklist_label, DoubtfulLabel) and before.gate is not Gate.OFF:
         without_blocklist = judged(before, facts, at, moves=moves)  # the gate may block it
-        return _held_by_blocklist(without_blocklist, known, at)
-    if known is not None:
-        return _held_by_blocklist(before.model_copy(update=update), known, at)
+        return _held_by_blocklist(without_blocklist, blocklist_label, at)
+    if blocklist_label is not None:
+        return _held_by_blocklist(before.model_copy(update=update), blocklist_label, at)
     verdict, reason = _verdict_from_score(detection, before.gate, moves=moves)
     if flags := tuple(map(Flag.model_validate, detection.flags)):
         reason = "; ".join(filter(None, (reason, *_flag_reasons(flags, detection))))

@@ -146,7 +146,9 @@ async def test_doubtful_match_does_not_soften_the_gate(world: World) -> None:
 def test_removed_entry_leaves_a_photo_that_waits_for_another_reason(gate: Gate) -> None:
     at, known = utc_now(), DoubtfulLabel("spam")
     edited = on_edit(Moderation(gate=gate, verdict=Verdict.APPROVED), at)
-    matched = after_detection(awaiting(gate, edited, known=known, at=at), OK, at, known=known)
+    matched = after_detection(
+        awaiting(gate, edited, blocklist_label=known, at=at), OK, at, blocklist_label=known
+    )
     assert matched.reason == "edited after its approval; similar to known picture: spam"
     assert after_detection(awaiting(gate, matched, at=at), OK, at).verdict is Verdict.REVIEW
 
