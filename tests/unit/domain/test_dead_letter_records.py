@@ -121,7 +121,7 @@ def test_only_equal_failures_share_a_fingerprint() -> None:
         found.append(origin_of(raised.value))
     assert found[0] == found[1]
     assert found[0].type == "UnreadableImageError"
-    assert found[0].frames[0].startswith("stages.resize.")
+    assert found[0].frames[0].startswith("pipeline.stages.resize.")
     assert not [frame for frame in found[0].frames if any(c.isdigit() for c in frame)]
     fingerprints = {
         fingerprint(stage, code, Origin(kind, frames))
