@@ -52,13 +52,14 @@ class FilePart(IOBasePayload):
             stream.seek(0, os.SEEK_END)
         self.size = stream.tell()
         stream.seek(0)
+        self._stream = stream
         super().__init__(stream, filename=None)
 
     def chunks(self, chunk_bytes: int) -> Iterator[bytes]:
         """Yield exactly ``size`` bytes of the file. aiohttp reads it only in an event loop."""
         left_bytes = self.size
         while left_bytes:
-            chunk = self._value.read(min(chunk_bytes, left_bytes))
+            chunk = self._stream.read(min(chunk_bytes, left_bytes))
             if not chunk:
                 raise OSError("the file has become shorter during its upload")
             left_bytes -= len(chunk)

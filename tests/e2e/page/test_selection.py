@@ -344,8 +344,8 @@ async def test_photos_that_are_not_deleted_come_back(open_page: Open) -> None:
         await page.keyboard.press("Control+a")
         await page.keyboard.press("Delete")
         await expect(page.locator(".tile")).to_have_count(0)
-        for photo_id in service.ids[1:]:
-            await service.change(photo_id, status=PhotoStatus.DELETED)
+        for deleted in service.ids[1:]:
+            await service.change(deleted, status=PhotoStatus.DELETED)
         job = await service.only_job()
         assert job.begins_at is not None
         await service.advance(

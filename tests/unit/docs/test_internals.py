@@ -15,6 +15,7 @@ def test_the_files_of_the_architecture_exist() -> None:
         "Pending work",
         "Checks of the storage",
         "Source tree",
+        "Where features are",
         "Where to add what",
     )
     tables = "".join(section(text, heading) for heading in headings)
