@@ -10,6 +10,9 @@ from unittest.mock import patch
 from photo_pipeline.domain.values.stage import ORIGINAL, Picture
 from photo_pipeline.imaging.checks.receipts import Expected, certified
 from photo_pipeline.pipeline.stages import load
+from photo_pipeline.pipeline.transforms import resize, watermark
+
+TRANSFORMS = {"resize": resize, "watermark": watermark}
 
 
 @dataclass
@@ -31,7 +34,7 @@ class Meter:
 @contextmanager
 def _metered(stage: str) -> Iterator[Meter]:
     meter = Meter()
-    with patch(f"photo_pipeline.pipeline.transforms.{stage}.certified", meter.certified):
+    with patch.object(TRANSFORMS[stage], "certified", meter.certified):
         yield meter
 
 

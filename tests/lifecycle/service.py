@@ -10,7 +10,6 @@ import io
 import json
 import logging
 import os
-import pkgutil
 import shutil
 import sys
 import time
@@ -41,19 +40,29 @@ from lifecycle.model import BACK_END, MAX_QUEUED, MODERATOR, OPERATOR, VISITOR
 from lifecycle.outside import Cache, Receiver, Response
 from lifecycle.presets import EDITED, EDITIONS, Choice, Gets
 from lifecycle.shortcuts import frozen_objects, taking_shortcuts
+from photo_pipeline import roles as roles_module
 from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.backup.recovery.run import recover
 from photo_pipeline.backup.verify.run import verify
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.domain.messages.bodies import SizeMessage
-from photo_pipeline.pipeline import extensions
+from photo_pipeline.pipeline import extensions, purging
 from photo_pipeline.pipeline.broker.deliveries import Delivery, Settlement
+from photo_pipeline.pipeline.webhooks import purge as purge_webhook
+from photo_pipeline.pipeline.webhooks import receiver as webhook_receiver
 from photo_pipeline.pipeline.worker import on_demand
 from photo_pipeline.pipeline.worker.consumer import StageConsumer
 from photo_pipeline.pipeline.worker.on_demand import Sizes
+from photo_pipeline.reconcile import outbox
+from photo_pipeline.reconcile.jobs import deferred_uploads, erasure
+from photo_pipeline.reconcile.jobs import runner as job_runner
 from photo_pipeline.reconcile.jobs.runner import JobRunner
-from photo_pipeline.roles import run_roles
+from photo_pipeline.roles import presets_reload, reconcile, run_roles
+from photo_pipeline.runtime import periodic
 from photo_pipeline.runtime.settings import Settings, read_settings
+from photo_pipeline.storage import inventory
+from photo_pipeline.storage.identity import comparison
+from photo_pipeline.storage.mongo.access import resumable_uploads
 from support import flagging_stage
 from support.models import USUAL_NSFW_MODEL
 from support.ocr_model import ocr_model_folder
@@ -72,23 +81,23 @@ WORKERS = ("resize", "inspect", "watermark", "detect")
 OTHER_ROLES = ("api", "notify", "archive", "reconcile")
 
 CONSTANTS = {
-    "api.endpoints.pictures.sizing:_REPEAT_AFTER_S": (0.2,) * 300,
-    "reconcile.jobs.deferred_uploads:ANNOUNCE_INTERVAL_S": 2.9,  # below MAX_SKIPPED_S
-    "reconcile.jobs.erasure:ARCHIVE_STEP_S": 0.01,
-    "reconcile.jobs.runner:INTERVAL_S": 0.01,
-    "pipeline.purging:BULK_INTERVAL_S": 0.05,
-    "pipeline.purging:LEASE_S": 0.1,  # a backup has the lease of a process that has ended since
-    "reconcile.outbox:MIN_AGE_S": 0.1,
-    "roles.presets_reload:CHECK_INTERVAL_S": 0.2,
-    "roles.reconcile:EXPIRY_INTERVAL_S": 1.0,  # below MAX_SKIPPED_S
-    "storage.identity.comparison:CHECK_INTERVAL_S": 86_400.0,  # the workers outlast a restore
-    "storage.inventory:MIN_AGE": timedelta(0),  # of the files that ``recover`` looks at
-    "storage.mongo.access.resumable_uploads:IDLE_AFTER_S": 86_400.0,  # the model has no clock
+    (sizing, "_REPEAT_AFTER_S"): (0.2,) * 300,
+    (deferred_uploads, "ANNOUNCE_INTERVAL_S"): 2.9,  # below MAX_SKIPPED_S
+    (erasure, "ARCHIVE_STEP_S"): 0.01,
+    (job_runner, "INTERVAL_S"): 0.01,
+    (purging, "BULK_INTERVAL_S"): 0.05,
+    (purging, "LEASE_S"): 0.1,  # a backup has the lease of a process that has ended since
+    (outbox, "MIN_AGE_S"): 0.1,
+    (presets_reload, "CHECK_INTERVAL_S"): 0.2,
+    (reconcile, "EXPIRY_INTERVAL_S"): 1.0,  # below MAX_SKIPPED_S
+    (comparison, "CHECK_INTERVAL_S"): 86_400.0,  # the workers outlast a restore
+    (inventory, "MIN_AGE"): timedelta(0),  # of the files that ``recover`` looks at
+    (resumable_uploads, "IDLE_AFTER_S"): 86_400.0,  # the model has no clock
     # A repeated purge could hide that a later one is missing.
-    "pipeline.webhooks.purge:REPEAT_AFTER_S": 0.0,
-    "pipeline.webhooks.receiver:MAX_TIMEOUTS": 10**6,  # so that every attempt reaches the receiver
+    (purge_webhook, "REPEAT_AFTER_S"): 0.0,
+    (webhook_receiver, "MAX_TIMEOUTS"): 10**6,  # so that every attempt reaches the receiver
 }
-"""Delays and limits that no setting changes. A name that the source lacks is ignored."""
+"""Delays and limits that no setting changes."""
 
 
 class Service:
@@ -554,22 +563,18 @@ class Service:
 @contextmanager
 def running_service(space: Space) -> Iterator[Service]:
     with ExitStack() as stack:
-        for name, value in CONSTANTS.items():
-            module, constant = name.split(":")
-            with suppress(ImportError, AttributeError):  # an earlier release may lack it
-                found = pkgutil.resolve_name(f"photo_pipeline.{module}")
-                stack.enter_context(patch.object(found, constant, value))
+        for (module, constant), value in CONSTANTS.items():
+            stack.enter_context(patch.object(module, constant, value))
         stack.enter_context(taking_shortcuts(space.storage))
         stack.enter_context(_with_review_stage(space.storage.with_name("packages")))
         # A role expects to have its process to itself.
-        stack.enter_context(patch("photo_pipeline.roles.freeze_existing_objects"))
+        stack.enter_context(patch.object(roles_module, "freeze_existing_objects"))
         stack.enter_context(patch.object(Image, "MAX_IMAGE_PIXELS", Image.MAX_IMAGE_PIXELS))
         runner = stack.enter_context(asyncio.Runner(loop_factory=uvloop.new_event_loop))
         service = Service(space, runner.get_loop())
         stack.enter_context(service.pausing_detect())
-        for module in ("runtime.periodic", "reconcile.jobs.runner"):
-            waiting = f"photo_pipeline.{module}.wait_for_stop"
-            stack.enter_context(patch(waiting, service.wait_for_next_run))
+        for module in (periodic, job_runner):
+            stack.enter_context(patch.object(module, "wait_for_stop", service.wait_for_next_run))
         structlog.configure(
             processors=[service.note_error],
             wrapper_class=structlog.make_filtering_bound_logger(logging.ERROR),

@@ -3,7 +3,7 @@
 import gc
 import ssl
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
@@ -12,17 +12,12 @@ from unittest.mock import patch
 
 from pymongo import IndexModel
 
+from photo_pipeline.backup.recovery import files, missing_records, owners, records, skipping
+from photo_pipeline.storage import inventory
 from photo_pipeline.storage.blobs import SHARDS
 from photo_pipeline.storage.mongo import client
 
-SHARD_READERS = (
-    "storage.inventory",
-    "backup.recovery.missing_records",
-    "backup.recovery.files",
-    "backup.recovery.owners",
-    "backup.recovery.skipping",
-    "backup.recovery.records",
-)
+SHARD_READERS = (inventory, missing_records, files, owners, skipping, records)
 
 
 @dataclass(frozen=True)
@@ -54,8 +49,7 @@ def _creating_indexes_once() -> Any:
 def taking_shortcuts(storage: Path) -> Iterator[None]:
     with ExitStack() as stack:
         for module in SHARD_READERS:
-            with suppress(ImportError, AttributeError):  # an earlier release may lack it
-                stack.enter_context(patch(f"photo_pipeline.{module}.SHARDS", UsedShards(storage)))
+            stack.enter_context(patch.object(module, "SHARDS", UsedShards(storage)))
         stack.enter_context(_creating_indexes_once())
         # ``notify`` reads the system's certificates at each start, but no receiver here has TLS.
         context = cache(ssl.create_default_context)

@@ -12,6 +12,7 @@ from aiohttp.test_utils import TestClient
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.rules import RULES
 from photo_pipeline.api.endpoints import all_endpoints
+from photo_pipeline.api.server import app as server_app
 from photo_pipeline.api.server.app import make_app
 from photo_pipeline.api.server.routes import routes, rules
 from photo_pipeline.api.services import SERVICES, Services
@@ -114,7 +115,7 @@ def _make_app(services: Services, access: AccessControl, **more: Any) -> web.App
     """Call ``make_app``, but reuse the routes, which have no state and take most of its time."""
     if "public_url" in more:  # its path adds routes
         return make_app(services, access, **more)
-    with patch("photo_pipeline.api.server.app.routes", lambda _endpoints: []):
+    with patch.object(server_app, "routes", lambda _endpoints: []):
         app = make_app(services, access, **more)
     for resource in _resources():
         app.router.register_resource(resource)

@@ -19,6 +19,10 @@ from photo_pipeline.domain.messages.bodies import (
 from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.errors import BrokerUnavailableError, UnroutableError
+from photo_pipeline.pipeline.broker import connection as broker_connection
+from photo_pipeline.pipeline.broker import deliveries
+from photo_pipeline.pipeline.broker import publisher as broker_publisher
+from photo_pipeline.pipeline.broker import topology as broker_topology
 from photo_pipeline.pipeline.broker.connection import connect, open_link
 from photo_pipeline.pipeline.broker.consumer import Consumer
 from photo_pipeline.pipeline.broker.deliveries import Delivery, Settlement
@@ -160,7 +164,7 @@ async def test_events_of_an_unused_receiver_return_to_their_subscriber(
     broker: Broker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """This happens after a downgrade to a release without per-receiver queues."""
-    monkeypatch.setattr("photo_pipeline.pipeline.broker.topology.RECEIVER_TTL_S", 0.2)
+    monkeypatch.setattr(broker_topology, "RECEIVER_TTL_S", 0.2)
     names, subscriber = broker.names, "monitor"
     await declare(broker.channel, with_receivers(Topology((), ()), names, subscriber, ("unused",)))
     home = names.subscriber_key(subscriber)
@@ -186,9 +190,9 @@ async def test_full_queue_is_no_lost_connection(
     broker: Broker, servers: EmbeddedServers, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """RabbitMQ sends a negative confirm when a queue is full or has no quorum."""
-    monkeypatch.setattr("photo_pipeline.pipeline.broker.publisher.MAX_RETRY_S", 0.5)
-    monkeypatch.setattr("photo_pipeline.pipeline.broker.publisher.FIRST_PAUSE_S", 0.02)
-    monkeypatch.setattr("photo_pipeline.pipeline.broker.connection.RENEW_INTERVAL_S", 0)
+    monkeypatch.setattr(broker_publisher, "MAX_RETRY_S", 0.5)
+    monkeypatch.setattr(broker_publisher, "FIRST_PAUSE_S", 0.02)
+    monkeypatch.setattr(broker_connection, "RENEW_INTERVAL_S", 0)
     prefix = broker.names.prefix
     pattern = f"^{prefix}first$".replace(".", r"\.")
     await servers.rabbitmq.rabbitmqctl(
@@ -233,7 +237,7 @@ def _has(broker: Broker, count: int) -> Callable[[], Awaitable[bool]]:
 async def test_outage_or_handler_exception_causes_a_retry(
     broker: Broker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.pipeline.broker.deliveries.FIRST_PAUSE_S", 0.05)
+    monkeypatch.setattr(deliveries, "FIRST_PAUSE_S", 0.05)
     await broker.publisher.work(first_message(make_photo(STAGES)), trace=Trace(TRACE))
 
     async def handler(delivery: Delivery) -> Settlement:
@@ -317,8 +321,8 @@ async def test_publishes_are_not_repeated_during_an_alarm(
     async with memory_alarm(servers):
         # Outside the alarm, a busy machine would exceed this timeout, and so repeat a message.
         with monkeypatch.context() as patch:
-            patch.setattr("photo_pipeline.pipeline.broker.publisher.MAX_RETRY_S", 2.0)
-            patch.setattr("photo_pipeline.pipeline.broker.publisher.CONFIRM_TIMEOUT_S", 0.3)
+            patch.setattr(broker_publisher, "MAX_RETRY_S", 2.0)
+            patch.setattr(broker_publisher, "CONFIRM_TIMEOUT_S", 0.3)
             for _ in range(3):
                 with pytest.raises(BrokerUnavailableError):
                     await broker.publisher.work(message, trace=Trace(TRACE))

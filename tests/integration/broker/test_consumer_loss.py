@@ -14,8 +14,10 @@ from photo_pipeline.domain.messages.bodies import first_message, latest_event
 from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.errors import BrokerUnavailableError, ConsumerStuckError
+from photo_pipeline.pipeline.broker import consumer as broker_consumer
+from photo_pipeline.pipeline.broker import deliveries, publisher, watchdog
 from photo_pipeline.pipeline.broker.consumer import Consumer
-from photo_pipeline.pipeline.broker.deliveries import Delivery, Settlement
+from photo_pipeline.pipeline.broker.deliveries import Delivery, InFlight, Settlement
 from photo_pipeline.pipeline.broker.listener import listening
 from photo_pipeline.pipeline.broker.topology import declare
 from photo_pipeline.runtime.settings import Settings
@@ -36,11 +38,9 @@ CHECK_INTERVAL_S = 0.1
 
 @pytest.fixture
 async def broker(settings: Settings, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Broker]:
-    for module in ("watchdog", "consumer"):
-        monkeypatch.setattr(
-            f"photo_pipeline.pipeline.broker.{module}.CHECK_INTERVAL_S", CHECK_INTERVAL_S
-        )
-    monkeypatch.setattr("photo_pipeline.pipeline.broker.deliveries.FIRST_PAUSE_S", 0.05)
+    monkeypatch.setattr(watchdog, "CHECK_INTERVAL_S", CHECK_INTERVAL_S)
+    monkeypatch.setattr(broker_consumer, "CHECK_INTERVAL_S", CHECK_INTERVAL_S)
+    monkeypatch.setattr(deliveries, "FIRST_PAUSE_S", 0.05)
     async with open_broker(settings) as broker:
         yield broker
 
@@ -99,7 +99,7 @@ async def test_idle_consumer_resubscribes_periodically(
     broker: Broker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Two messages are lost on their way to the consumer; none waits in the queue."""
-    monkeypatch.setattr("photo_pipeline.pipeline.broker.watchdog.MAX_IDLE_S", 0.5)
+    monkeypatch.setattr(watchdog, "MAX_IDLE_S", 0.5)
     async with consuming_first(broker, broker.collect, prefetch=3) as consumer:
         await until(is_up(consumer))
         channel, tag = _channel_and_tag(consumer)
@@ -200,12 +200,12 @@ async def test_a_consumer_whose_callback_no_longer_runs_is_rebuilt(broker: Broke
 async def test_unrecoverable_consumer_ends_its_process(
     broker: Broker, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.pipeline.broker.watchdog.MAX_REBUILDS", 1)
+    monkeypatch.setattr(watchdog, "MAX_REBUILDS", 1)
 
     async def swallow(*_: object) -> None:
         return None
 
-    monkeypatch.setattr("photo_pipeline.pipeline.broker.deliveries.InFlight.on_message", swallow)
+    monkeypatch.setattr(InFlight, "on_message", swallow)
     await _send(broker, 3)
     with pytest.raises(ConsumerStuckError, match="messages are waiting but none arrives"):
         async with consuming_first(broker, broker.collect), asyncio.timeout(60):
@@ -236,9 +236,9 @@ async def _alarm_with_short_timeouts(servers: EmbeddedServers) -> AsyncIterator[
     """Shorten the timeouts only during the alarm, because a healthy publish may exceed them."""
     async with memory_alarm(servers):
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr("photo_pipeline.pipeline.broker.publisher.MAX_RETRY_S", 0.2)
-            patch.setattr("photo_pipeline.pipeline.broker.publisher.CONFIRM_TIMEOUT_S", 0.3)
-            patch.setattr("photo_pipeline.pipeline.broker.consumer.PAUSE_AFTER_S", 0.3)
+            patch.setattr(publisher, "MAX_RETRY_S", 0.2)
+            patch.setattr(publisher, "CONFIRM_TIMEOUT_S", 0.3)
+            patch.setattr(broker_consumer, "PAUSE_AFTER_S", 0.3)
             yield
 
 

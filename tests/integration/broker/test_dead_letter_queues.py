@@ -16,6 +16,7 @@ from photo_pipeline.domain.messages.dead_letters.records import dead_letter_id
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.errors import BrokerUnavailableError, TrialUnansweredError
+from photo_pipeline.pipeline.broker import dead_letter_queues
 from photo_pipeline.pipeline.broker.consumer import consuming
 from photo_pipeline.pipeline.broker.dead_letter_queues import DeadLetterQueues
 from photo_pipeline.pipeline.broker.deliveries import ConsumerLimits, Delivery, Settlement
@@ -122,7 +123,7 @@ async def test_a_cancelled_scan_loses_no_other_removal(dead: Dead) -> None:
 async def test_a_scan_reads_batches_to_the_end_of_the_queue(
     dead: Dead, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.pipeline.broker.dead_letter_queues.BATCH_SIZE", 2)
+    monkeypatch.setattr(dead_letter_queues, "BATCH_SIZE", 2)
     bodies = [f"body {number}".encode() for number in range(11)]
     ids = [await dead.bury(body) for body in bodies]
     assert await dead.queues.remove_dead_messages("first", [*ids[::2], "nothing"]) == 6

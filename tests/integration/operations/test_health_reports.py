@@ -6,6 +6,7 @@ from datetime import timedelta
 import pytest
 
 from photo_pipeline.roles import health_reports as reporting
+from photo_pipeline.runtime.health import checks
 from photo_pipeline.runtime.health.checks import FailedCheck, Health
 from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.runtime.metrics import Metrics
@@ -35,7 +36,7 @@ async def test_only_repeated_failures_are_reported(
 ) -> None:
     monkeypatch.setattr(reporting, "INTERVAL_S", 0)
     monkeypatch.setattr(reporting, "CONFIRM_INTERVAL_S", 0)
-    monkeypatch.setattr("photo_pipeline.runtime.health.checks.CHECK_TIMEOUT_S", 60)
+    monkeypatch.setattr(checks, "CHECK_TIMEOUT_S", 60)
     monkeypatch.setattr(health_reports, "READINESS_S", 60)
     reports = MongoHealthReports(database)
     rounds: asyncio.Queue[asyncio.Future[bool]] = asyncio.Queue()

@@ -20,6 +20,7 @@ from photo_pipeline.domain.rules.index_keys import (
 from photo_pipeline.domain.rules.runs.reprocessing import rerun
 from photo_pipeline.domain.values.search.words import split_words
 from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.storage.mongo import search_keys
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.queries.photo_selection import MAX_LABELS
@@ -266,7 +267,7 @@ async def test_changes_by_processes_of_an_earlier_release_are_corrected(database
 async def test_index_follows_the_allowed_labels(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.storage.mongo.search_keys.BATCH_SIZE", 2)
+    monkeypatch.setattr(search_keys, "BATCH_SIZE", 2)
     photos, keys = MongoPhotos(database), MongoSearchKeys(database)
     await photos.ensure_indexes()
     facts = {"labels": [{"name": name, "score": 0.4} for name in ("assault rifle", "rifle")]}

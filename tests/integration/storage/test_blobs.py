@@ -39,7 +39,9 @@ from photo_pipeline.storage.blobs import (
 )
 from photo_pipeline.storage.buffered_upload import BUFFER_BYTES
 from photo_pipeline.storage.local import durable
+from photo_pipeline.storage.local import files as local_files
 from photo_pipeline.storage.local.files import FileBlobs
+from photo_pipeline.storage.s3 import blobs as s3_blobs
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos
 from support.pipeline import make_photo
@@ -570,8 +572,8 @@ async def test_the_aged_blobs_of_a_shard_are_grouped_by_photo(blobs: Blobs) -> N
 async def test_aged_blobs_come_in_order_and_resume_after_a_photo(
     blobs: Blobs, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.storage.local.files._NAMES_PER_LISTING", 3)
-    monkeypatch.setattr("photo_pipeline.storage.s3.blobs.PAGE", 2)
+    monkeypatch.setattr(local_files, "_NAMES_PER_LISTING", 3)
+    monkeypatch.setattr(s3_blobs, "PAGE", 2)
     expected = []
     for n in range(6):  # some have only an original, some only renditions
         photo_id = f"0189000{n}-0000-7000-8000-0000000000ab"

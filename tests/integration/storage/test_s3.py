@@ -30,6 +30,7 @@ from photo_pipeline.runtime.settings.s3_url import S3Url
 from photo_pipeline.site.check.storages import check_archive
 from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.s3 import blobs as s3_blobs
+from photo_pipeline.storage.s3 import connection as s3_connection
 from photo_pipeline.storage.s3.connection import S3Folder
 from photo_pipeline.storage.s3.signature import Validity, sign
 from support.servers.processes import Space
@@ -64,7 +65,7 @@ async def test_a_large_original_is_sent_in_parts(s3_credentials: S3Server) -> No
 def endless_retries(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let a request that the S3 client retries outlast the test's deadline."""
     monkeypatch.setitem(S3Folder.open.__kwdefaults__, "retries", timedelta(hours=1))
-    monkeypatch.setattr("photo_pipeline.storage.s3.connection.MAX_RETRIES", 10_000)
+    monkeypatch.setattr(s3_connection, "MAX_RETRIES", 10_000)
 
 
 @pytest.mark.usefixtures("endless_retries")

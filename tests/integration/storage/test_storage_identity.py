@@ -28,6 +28,7 @@ from photo_pipeline.storage.identity.confirmed_blobs import ConfirmedBlobs
 from photo_pipeline.storage.identity.purpose import ARCHIVE, PHOTOS
 from photo_pipeline.storage.inventory import is_shared
 from photo_pipeline.storage.local.files import FileBlobs
+from photo_pipeline.storage.mongo import client as mongo_client
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.servers.s3 import S3Server
@@ -274,7 +275,7 @@ async def test_an_archive_of_an_earlier_release_is_adopted_and_a_new_url_begins_
 async def test_no_storage_is_rejected_without_a_database(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.storage.mongo.client.TIMEOUT_MS", 200)
+    monkeypatch.setattr(mongo_client, "TIMEOUT_MS", 200)
     async with open_database("mongodb://127.0.0.1:1/none") as database:
         role = _role(database, tmp_path)
         for _ in range(2):

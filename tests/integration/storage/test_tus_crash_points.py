@@ -4,6 +4,7 @@ import asyncio
 from contextlib import suppress
 from dataclasses import replace
 from itertools import count
+from types import ModuleType
 from typing import Any
 from unittest.mock import Mock
 
@@ -15,7 +16,8 @@ from photo_pipeline.api.access.caller import ANYBODY
 from photo_pipeline.api.access.control import _CALLER
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.endpoints.uploads import tus
-from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services import SERVICES, Services
+from photo_pipeline.api.uploading import appending, incoming
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
 from photo_pipeline.storage.mongo.client import Database
 from support.api import PHOTO, api_over
@@ -69,7 +71,7 @@ async def test_upload_is_complete_only_with_its_one_photo(
 ) -> None:
     monkeypatch.setattr(tus, "MIN_POLLS", 0)
     monkeypatch.setattr(tus, "MAX_POLLS", 0)
-    monkeypatch.setattr("photo_pipeline.api.services.Services.publish", Mock())
+    monkeypatch.setattr(Services, "publish", Mock())
     for step in count(1):
         service = Service(database)
         created = await service.call(tus.create_resumable_upload, PHOTO[:100])
@@ -89,13 +91,13 @@ async def test_upload_is_complete_only_with_its_one_photo(
     assert step > 6, death.names
 
 
-@pytest.mark.parametrize("limit", ["appending.STALL_S", "incoming.MAX_STALL_S"])
+@pytest.mark.parametrize(("module", "limit"), [(appending, "STALL_S"), (incoming, "MAX_STALL_S")])
 async def test_stalled_request_gets_a_status_that_clients_retry(
-    database: Database, monkeypatch: pytest.MonkeyPatch, limit: str
+    database: Database, monkeypatch: pytest.MonkeyPatch, module: ModuleType, limit: str
 ) -> None:
     service = Service(database)
     service.id = (await service.call(tus.create_resumable_upload))["Location"].rpartition("/")[2]
-    monkeypatch.setattr(f"photo_pipeline.api.uploading.{limit}", 0)
+    monkeypatch.setattr(module, limit, 0)
     headers = await service.call(tus.continue_upload, PHOTO[:100], stalls=True)
     assert service.status == 423  # tus-js-client gives up after 408, tus-java-client after 409
     offset = int(headers["Upload-Offset"])

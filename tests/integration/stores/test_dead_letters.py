@@ -15,6 +15,7 @@ from photo_pipeline.domain.messages.dead_letters.records import (
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError, UnknownDeadLetterError
 from photo_pipeline.storage import estimates
+from photo_pipeline.storage.mongo import client as mongo_client
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.events.dead_letters import (
     KEPT,
@@ -221,7 +222,7 @@ async def test_closed_records_expire_and_open_ones_are_kept(
 
 
 async def test_outage_raises_store_unavailable(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.storage.mongo.client.TIMEOUT_MS", 200)
+    monkeypatch.setattr(mongo_client, "TIMEOUT_MS", 200)
     async with open_database("mongodb://127.0.0.1:1/none") as database:
         store = MongoDeadLetters(database)
         record = _record(1)

@@ -6,6 +6,7 @@ import pytest
 
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.delivery_log import REMEMBERED, DeliveryLog, delivery_key
+from photo_pipeline.storage.mongo import client as mongo_client
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.events.deliveries import MongoDeliveryLog
 from support.fakes.stores import FakeDeliveries
@@ -59,7 +60,7 @@ async def test_entries_expire(database: Database) -> None:
 
 
 async def test_outage_raises_store_unavailable(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.storage.mongo.client.TIMEOUT_MS", 200)
+    monkeypatch.setattr(mongo_client, "TIMEOUT_MS", 200)
     async with open_database("mongodb://127.0.0.1:1/none") as database:
         ledger = MongoDeliveryLog(database)
         with pytest.raises(StoreUnavailableError):

@@ -8,6 +8,7 @@ import pytest
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import KeyReusedError, StoreUnavailableError
+from photo_pipeline.storage.mongo import client as mongo_client
 from photo_pipeline.storage.mongo.access.idempotency import KEY_LIFETIME, MongoIdempotencyKeys
 from photo_pipeline.storage.mongo.client import Database, open_database
 from support.fakes.stores import FakeIdempotencyKeys
@@ -125,7 +126,7 @@ async def test_mongodb_expires_keys(database: Database) -> None:
 
 
 async def test_an_unreachable_server_raises_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.storage.mongo.client.TIMEOUT_MS", 200)
+    monkeypatch.setattr(mongo_client, "TIMEOUT_MS", 200)
     async with open_database("mongodb://127.0.0.1:1/none") as database:
         keys = MongoIdempotencyKeys(database)
         for call in (keys.find("k", "f"), keys.claim("k", "f", "p"), keys.ensure_indexes()):

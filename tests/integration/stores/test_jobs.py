@@ -6,6 +6,7 @@ from datetime import timedelta
 
 import pytest
 
+from photo_pipeline import clock
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.runs.job import (
@@ -156,9 +157,9 @@ async def test_lease_ignores_the_clock_of_the_process(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     jobs = MongoJobs(database)
-    monkeypatch.setattr("photo_pipeline.clock._skew_s", 3600)
+    monkeypatch.setattr(clock, "_skew_s", 3600)
     assert await jobs.lead("behind", 60)
-    monkeypatch.setattr("photo_pipeline.clock._skew_s", -3600)
+    monkeypatch.setattr(clock, "_skew_s", -3600)
     assert not await jobs.lead("ahead", 60)
 
 

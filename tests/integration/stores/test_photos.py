@@ -25,6 +25,7 @@ from photo_pipeline.domain.values.claims import Claim, only
 from photo_pipeline.domain.values.moderation import Gate, Moderation, decided
 from photo_pipeline.domain.values.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import StoreUnavailableError, UnknownPhotoError
+from photo_pipeline.storage.mongo import client as mongo_client
 from photo_pipeline.storage.mongo.client import Database, check, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import (
@@ -459,7 +460,7 @@ async def test_removed_photo_is_not_found(photos: Photos, photo: Photo) -> None:
 async def test_an_unreachable_server_raises_an_error(
     closed_port: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.storage.mongo.client.TIMEOUT_MS", 200)
+    monkeypatch.setattr(mongo_client, "TIMEOUT_MS", 200)
     async with open_database(f"mongodb://127.0.0.1:{closed_port}/none") as database:
         with pytest.raises(StoreUnavailableError):
             await check(database)

@@ -4,6 +4,7 @@ import pytest
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError
+from photo_pipeline.storage.mongo import client as mongo_client
 from photo_pipeline.storage.mongo.access.credentials import (
     MAX_SESSIONS_PER_TOKEN,
     SESSION_LIFETIME,
@@ -49,7 +50,7 @@ async def test_a_session_ends_on_time_and_mongodb_removes_it(database: Database)
 
 
 async def test_an_unreachable_server_raises_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.storage.mongo.client.TIMEOUT_MS", 200)
+    monkeypatch.setattr(mongo_client, "TIMEOUT_MS", 200)
     async with open_database("mongodb://127.0.0.1:1/none") as database:
         sessions = MongoSessions(database)
         calls = (sessions.begin("s", "k"), sessions.key_of("s"), sessions.end("s"))

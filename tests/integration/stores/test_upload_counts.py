@@ -7,6 +7,7 @@ import pytest
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.owners import daily_counter
+from photo_pipeline.storage.mongo.access import upload_counts
 from photo_pipeline.storage.mongo.access.upload_counts import MongoUploadCounts
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
@@ -34,9 +35,7 @@ async def test_daily_count_resets_at_midnight(
     await counts.ensure_indexes()
     assert await counts.add("guests", 1)
     tomorrow = utc_now() + timedelta(days=1)
-    monkeypatch.setattr(
-        "photo_pipeline.storage.mongo.access.upload_counts.utc_now", lambda: tomorrow
-    )
+    monkeypatch.setattr(upload_counts, "utc_now", lambda: tomorrow)
     assert await counts.add("guests", 1)
 
 
@@ -45,9 +44,7 @@ async def test_erasure_removes_the_owners_counts_of_all_days(
 ) -> None:
     counts, yesterday = MongoUploadCounts(database), utc_now() - timedelta(days=1)
     with monkeypatch.context() as patch:
-        patch.setattr(
-            "photo_pipeline.storage.mongo.access.upload_counts.utc_now", lambda: yesterday
-        )
+        patch.setattr(upload_counts, "utc_now", lambda: yesterday)
         await counts.add(daily_counter("ada"), 5)
     for owner in ("ada", "grace"):
         await counts.add(daily_counter(owner), 5)

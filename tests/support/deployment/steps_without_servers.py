@@ -6,12 +6,13 @@ The folder that BACKED_UP_SITE names stands for the backup's copy of ``site``.
 import os
 import shutil
 import sys
-from contextlib import ExitStack
+from contextlib import AbstractContextManager, ExitStack
 from unittest.mock import AsyncMock, patch
 
-from photo_pipeline.cli.site_steps import main
+import psutil
 
-SITE = "photo_pipeline.site"
+from photo_pipeline.cli.site_steps import main
+from photo_pipeline.site import installation, questions, refusals
 
 
 async def copy_site(_backup_env, target) -> None:
@@ -21,21 +22,21 @@ async def copy_site(_backup_env, target) -> None:
     )
 
 
-def replacements(step: str) -> dict[str, object]:
-    """Return only what *step* needs, because each replacement imports its module."""
-    free_ports = {"psutil.net_connections": lambda _kind: []}
-    bucket = {f"{SITE}.questions.open_blobs": lambda _url: AsyncMock()}
+def patches(step: str) -> list[AbstractContextManager[object]]:
+    free_ports = patch.object(psutil, "net_connections", lambda _kind: [])
+    bucket = patch.object(questions, "open_blobs", lambda _url: AsyncMock())
+    repository = patch.object(installation, "check_repository", AsyncMock())
     return {
-        "install": free_ports | bucket | {f"{SITE}.installation.check_repository": AsyncMock()},
-        "fetch-site": {f"{SITE}.installation.extract_site_files": copy_site},
-        "prepare": {f"{SITE}.refusals.is_own_address": lambda _address: True},
-        "check-ports": {} if os.environ.get("REAL_PORTS") else free_ports,
-        "plan-move": bucket,
-    }.get(step, {})
+        "install": [free_ports, bucket, repository],
+        "fetch-site": [patch.object(installation, "extract_site_files", copy_site)],
+        "prepare": [patch.object(refusals, "is_own_address", lambda _address: True)],
+        "check-ports": [] if os.environ.get("REAL_PORTS") else [free_ports],
+        "plan-move": [bucket],
+    }.get(step, [])
 
 
 if __name__ == "__main__":
     with ExitStack() as stack:
-        for target, replacement in replacements(sys.argv[1]).items():
-            stack.enter_context(patch(target, replacement))
+        for each in patches(sys.argv[1]):
+            stack.enter_context(each)
         sys.exit(main())

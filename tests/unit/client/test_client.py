@@ -21,6 +21,7 @@ from werkzeug.datastructures import FileStorage
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.client import Client, RefusedError, UnreachableError, arguments
+from photo_pipeline.client import client as client_module
 from photo_pipeline.client.arguments import query_of
 from photo_pipeline.client.files import open_file
 from support.api import PHOTO, api_over
@@ -155,7 +156,7 @@ async def test_none_is_no_id(client: Client) -> None:
 
 
 async def test_photos_follows_the_pages(client: Client, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.client.client.MAX_PAGE_SIZE", 2)
+    monkeypatch.setattr(client_module, "MAX_PAGE_SIZE", 2)
     async with client:
         ids = [(await client.upload(PHOTO, metadata={"a": {"b": n < 3}})).id for n in range(4)]
         found = [each.id async for each in client.photos(metadata={"a": {"b": True}})]

@@ -12,7 +12,7 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
-from photo_pipeline.client import Client, PhotoSummary, SyncClient
+from photo_pipeline.client import Client, PhotoSummary, SyncClient, blocking_connections
 from support.paths import ROOT
 from support.waiting import DEADLINE_S
 
@@ -96,7 +96,7 @@ async def test_closed_or_idle_connection_is_replaced(url: str, monkeypatch) -> N
         first = await port()
         client.close()
         second = await port()
-        monkeypatch.setattr("photo_pipeline.client.blocking_connections.MAX_IDLE_S", 0)
+        monkeypatch.setattr(blocking_connections, "MAX_IDLE_S", 0)
         assert first != second != await port()
 
 

@@ -16,7 +16,15 @@ import pytest
 from aiohttp import web
 from aiohttp.test_utils import RawTestServer
 
-from photo_pipeline.client import BusyError, RefusedError, UnexpectedAnswerError, UnreachableError
+from photo_pipeline.client import (
+    BusyError,
+    RefusedError,
+    UnexpectedAnswerError,
+    UnreachableError,
+    blocking_connections,
+    transport,
+)
+from photo_pipeline.client import client as client_module
 from photo_pipeline.client.errors import InvalidUrlError
 from support.clients import relaying
 from support.waiting import DEADLINE_S, until
@@ -105,7 +113,7 @@ async def test_upload_avoids_a_connection_that_a_proxy_is_about_to_close(
         await client.ping()
         monkeypatch.setattr("aiohttp.connector.monotonic", later)
         clock = SimpleNamespace(monotonic=later)
-        monkeypatch.setattr("photo_pipeline.client.blocking_connections.time", clock)
+        monkeypatch.setattr(blocking_connections, "time", clock)
         await client.upload(b"photo")
         assert relay.connection_count == 2
 
@@ -130,11 +138,11 @@ async def test_timeout_overrides_the_default_limits(new_client, service: Mock, m
         await asyncio.sleep(0.05)
         return web.json_response({})
 
-    monkeypatch.setattr("photo_pipeline.client.transport.RESPONSE_S", 0.01)
+    monkeypatch.setattr(transport, "RESPONSE_S", 0.01)
     service.respond = stay_silent
     with pytest.raises(UnreachableError, match="no response in time"):
         await asyncio.wait_for(new_client(service.url).picture("1", "original"), DEADLINE_S)
-    monkeypatch.setattr("photo_pipeline.client.client.MAX_CALL_S", 0.01)
+    monkeypatch.setattr(client_module, "MAX_CALL_S", 0.01)
     service.respond = respond_late
     assert await new_client(service.url, timeout_s=HOUR_S).call("GET", "queues") == {}
 

@@ -6,6 +6,7 @@ from typing import Any, cast
 import pytest
 from PIL import Image
 
+from photo_pipeline.detectors.inference import model_files
 from photo_pipeline.domain.photo import DETECT, Photo, Report, StageSlot, utc_now
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.rules import changes
@@ -141,7 +142,7 @@ def test_a_preset_with_a_gate_is_refused_without_the_detector(
 ) -> None:
     plans = Plans(presets(gate="hold"), STAGES)
     gated = plans.presets.named("gated")
-    monkeypatch.setattr("photo_pipeline.detectors.inference.model_files.find_spec", lambda _: None)
+    monkeypatch.setattr(model_files, "find_spec", lambda _: None)
     with pytest.raises(DetectionUnavailableError, match=r"unsafe: .*pip install"):
         plans.usable(gated)
     off = presets(gate="off").named("gated")

@@ -12,11 +12,13 @@ from pydantic import ValidationError
 from photo_pipeline.detectors.faces_to_show import faces_to_show
 from photo_pipeline.domain.presets.rendition import RenditionParameters
 from photo_pipeline.domain.values.stage import Output, Subject
+from photo_pipeline.imaging.decode import animation
 from photo_pipeline.imaging.decode.animation import open_frames
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.resize import framing
 from photo_pipeline.pipeline.stages import resize as stage
 from photo_pipeline.pipeline.stages.resize import STAGE, ResizeParameters, resize
+from photo_pipeline.pipeline.transforms import resize as transforms_resize
 from support.paths import SAMPLES
 from support.pictures import gaussian_noise, raw_png, save
 
@@ -250,7 +252,7 @@ def test_a_crop_shows_the_head_of_a_person() -> None:
 def test_faces_are_searched_only_for_crops(
     others: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.pipeline.transforms.resize.search_faces", pytest.fail)
+    monkeypatch.setattr(transforms_resize, "search_faces", pytest.fail)
     data = save(coloured(), "JPEG")
     run(data, SHARE if others else {"longest_side": 50}, **others)
     run(
@@ -450,7 +452,7 @@ def test_apng_disposal_restores_the_previous_frame() -> None:
 def test_too_long_an_animation_becomes_a_still_with_a_note(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.imaging.decode.animation.MAX_FRAMES", 2)
+    monkeypatch.setattr(animation, "MAX_FRAMES", 2)
     output = run(animated(), {"longest_side": 30, "format": "webp", "animation": "all"})
     assert getattr(opened(output.pictures[0].data), "n_frames", 1) == 1
     (note,) = output.facts["notes"]

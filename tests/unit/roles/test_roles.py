@@ -8,6 +8,7 @@ import pytest
 from photo_pipeline.cli.commands import WRONG_USE, app
 from photo_pipeline.domain.values.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.pipeline import extensions
 from photo_pipeline.roles import ROLES, expand_roles
 from photo_pipeline.roles.resources import installed_subscribers, refused_formats
 from photo_pipeline.runtime.settings import read_settings
@@ -129,6 +130,6 @@ def test_a_misspelt_command_is_reported(capsys: pytest.CaptureFixture[str]) -> N
 
 
 def test_subscriber_of_a_package_keeps_the_name_search(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.pipeline.extensions.subscriber_names", lambda: ("search",))
+    monkeypatch.setattr(extensions, "subscriber_names", lambda: ("search",))
     assert expand_roles("search") == expand_roles("subscribers") == ("search",)
     assert expand_roles("all")[-3:] == ("search", "reconcile", "built-in-search")

@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from photo_pipeline.errors import BrokerUnavailableError
+from photo_pipeline.runtime.health import checks as health_checks
 from photo_pipeline.runtime.health.checks import Health
 
 
@@ -30,7 +31,7 @@ async def test_nothing_is_ready_before_every_role_has_started() -> None:
 
 
 async def test_each_resource_is_reported_with_its_reason(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.runtime.health.checks.CHECK_TIMEOUT_S", 0.05)
+    monkeypatch.setattr(health_checks, "CHECK_TIMEOUT_S", 0.05)
     health = Health()
     health.started()
     with (

@@ -17,6 +17,7 @@ from types import SimpleNamespace
 import pytest
 import structlog
 
+from photo_pipeline.runtime.log import output as log_output
 from photo_pipeline.runtime.log import set_up_logging
 from photo_pipeline.runtime.log.output import MAX_WAITING_BYTES, LogOutput
 from photo_pipeline.runtime.settings import ProcessSettings
@@ -125,7 +126,7 @@ def test_stalled_reader_only_drops_lines(kind: str, monkeypatch: pytest.MonkeyPa
 def test_line_larger_than_the_buffer_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     reported = threading.Event()
     logger = SimpleNamespace(warning=lambda *_, **__: reported.set())
-    monkeypatch.setattr("photo_pipeline.runtime.log.output.log", logger)
+    monkeypatch.setattr(log_output, "log", logger)
     reader, writer = os.pipe()
     with os.fdopen(writer, "w") as stream, os.fdopen(reader):
         LogOutput(stream).write("x" * 3 * MAX_WAITING_BYTES + "\n")

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from photo_pipeline.runtime import metrics as runtime_metrics
 from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.runtime.metrics import Metrics
 
@@ -21,7 +22,7 @@ def _later_than(metrics: Metrics, seconds: str) -> float:
 async def test_a_blocked_event_loop_is_measured_once_per_interval(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.runtime.metrics.LAG_INTERVAL_S", LAG_INTERVAL_S)
+    monkeypatch.setattr(runtime_metrics, "LAG_INTERVAL_S", LAG_INTERVAL_S)
     metrics = Metrics()
     async with run_in_background(metrics.watch_loop()):
         await asyncio.sleep(0)

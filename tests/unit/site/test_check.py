@@ -9,6 +9,7 @@ import pytest
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.runtime.finding import Severity
 from photo_pipeline.runtime.settings import read_settings, setting_sources
+from photo_pipeline.site.check import run as check_run
 from photo_pipeline.site.check.run import checks, default_roles
 from photo_pipeline.site.check.settings_list import hide_secrets, list_settings
 from support.certificates import make_certificate
@@ -149,7 +150,7 @@ async def test_search_reports_what_works_without_the_text_model(
 def test_roles_default_to_those_of_the_container(
     command: str | None, roles: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.site.check.run.MAIN_COMMAND", tmp_path / "cmdline")
+    monkeypatch.setattr(check_run, "MAIN_COMMAND", tmp_path / "cmdline")
     if command:
         (tmp_path / "cmdline").write_text(f"{command} ".replace(" ", "\0"))
     assert default_roles() == roles

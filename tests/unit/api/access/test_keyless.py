@@ -9,6 +9,7 @@ import pytest
 import structlog
 from aiohttp.test_utils import TestClient, TestServer
 
+from photo_pipeline.api.access import keyless as access_keyless
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
@@ -75,7 +76,7 @@ async def test_with_keys_the_name_does_not_matter(world: World) -> None:
 
 
 async def test_every_host_gets_503_until_mongodb_is_read(world: World, monkeypatch) -> None:
-    monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0.01)
+    monkeypatch.setattr(access_keyless, "READINESS_S", 0.01)
     waiting = keyless(ProtectedUrl())
     access = AccessControl(sessions=FakeSessions(), keyless=waiting)
     async with TestClient(TestServer(api_over(world, access=access))) as client:
@@ -136,14 +137,14 @@ async def test_api_for_this_machine_needs_no_keys(local: dict[str, str]) -> None
 
 
 async def test_exposed_api_is_refused_without_mongodb(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0)
+    monkeypatch.setattr(access_keyless, "READINESS_S", 0)
     with pytest.raises(SettingsError, match="PHOTO_OPEN_TO_EVERYBODY=yes"):
         await _open(OUTSIDE, ProtectedUrl())
 
 
 async def test_site_that_is_read_late_still_stops_the_api(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0)
-    monkeypatch.setattr("photo_pipeline.api.access.keyless.QUIET_WAIT_S", 0)
+    monkeypatch.setattr(access_keyless, "READINESS_S", 0)
+    monkeypatch.setattr(access_keyless, "QUIET_WAIT_S", 0)
     protected = ProtectedUrl()
 
     async def serve() -> None:
@@ -158,8 +159,8 @@ async def test_site_that_is_read_late_still_stops_the_api(monkeypatch: pytest.Mo
 
 
 async def test_slow_but_healthy_mongodb_causes_no_warning(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.api.access.keyless.READINESS_S", 0)
-    monkeypatch.setattr("photo_pipeline.api.access.keyless.QUIET_WAIT_S", DEADLINE_S)
+    monkeypatch.setattr(access_keyless, "READINESS_S", 0)
+    monkeypatch.setattr(access_keyless, "QUIET_WAIT_S", DEADLINE_S)
     protected = ProtectedUrl()
 
     async def serve() -> None:

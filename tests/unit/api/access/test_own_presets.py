@@ -12,6 +12,7 @@ from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, parse_key
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.roles import presets_reload
 from photo_pipeline.roles.presets_file import read_plans
 from photo_pipeline.roles.presets_reload import following_presets_file
 from photo_pipeline.runtime.settings import read_settings
@@ -123,7 +124,7 @@ async def test_owners_edit_gets_a_new_shared_line(world, app, key, settings) -> 
 
 
 async def test_reloaded_file_gives_a_new_preset_the_shared_lines(settings, monkeypatch) -> None:
-    monkeypatch.setattr("photo_pipeline.roles.presets_reload.CHECK_INTERVAL_S", 0.01)
+    monkeypatch.setattr(presets_reload, "CHECK_INTERVAL_S", 0.01)
     async with following_presets_file(settings) as plans:
         settings.process.presets_file.write_text(f"{PRESETS}[banner]\n")
 

@@ -16,6 +16,8 @@ from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, parse_key
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.endpoints import all_endpoints
+from photo_pipeline.api.endpoints.photos import days
+from photo_pipeline.api.services import recent
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
 from photo_pipeline.api.services.search.visitor_search import VISITOR_TERMS
 from photo_pipeline.domain.values.search.terms import SearchTerms
@@ -178,8 +180,8 @@ async def labels(world: World, ids) -> list[str]:
 @pytest.mark.usefixtures("labels")
 @pytest.mark.parametrize("path", ["/photos?count=true&limit=1", "/labels?prefix=c", "/days"])
 async def test_repeated_request_counts_nothing(visitor: Caller, world, monkeypatch, path) -> None:
-    monkeypatch.setattr("photo_pipeline.api.services.recent.MIN_TTL_S", 3600)
-    monkeypatch.setattr("photo_pipeline.api.endpoints.photos.days.MAX_CURSORS", 1)  # large days
+    monkeypatch.setattr(recent, "MIN_TTL_S", 3600)
+    monkeypatch.setattr(days, "MAX_CURSORS", 1)  # large days
     count = AsyncMock(return_value=2)
     monkeypatch.setattr(type(world.photos.counts), "selected", count)
     first = await visitor.json(path)

@@ -23,6 +23,7 @@ from photo_pipeline.domain.values.stage import ORIGINAL, Output, Stage
 from photo_pipeline.domain.values.status import EventType, PhotoStatus
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.pipeline.outbox import dispatch, start_background
+from photo_pipeline.reconcile import outbox
 from photo_pipeline.reconcile.outbox import flush_outbox
 from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 from support.api import Client
@@ -96,7 +97,7 @@ def _reject(world: World, photo_id: str) -> None:
 
 
 async def _flush(world: World, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.reconcile.outbox.MIN_AGE_S", -1)
+    monkeypatch.setattr(outbox, "MIN_AGE_S", -1)
     publisher = world.publisher
     await flush_outbox(
         world.photos,

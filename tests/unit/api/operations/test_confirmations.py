@@ -9,6 +9,7 @@ import pytest
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.photo_choice import choose_ids
 from photo_pipeline.cli import jobs as commands
+from photo_pipeline.cli.remote import jobs
 from photo_pipeline.errors import InvalidRequestError, SettingsError
 from support.fakes.keyed_api import (  # noqa: F401
     FIRST_CHUNK,
@@ -28,7 +29,7 @@ ID = "01a20000-0000-7000-8000-000000000000"
 async def run_command(command, key, monkeypatch, **options) -> int:
     """Run a command up to the start of its job, which no role would finish."""
     monkeypatch.setenv("PHOTO_API_KEY", key.secret)
-    monkeypatch.setattr("photo_pipeline.cli.remote.jobs._show_until_finished", lambda *_, **__: 0)
+    monkeypatch.setattr(jobs, "_show_until_finished", lambda *_, **__: 0)
     return await asyncio.to_thread(command, url=key.url, **options)
 
 

@@ -9,6 +9,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.domain.values.search.terms import SearchTerms
 from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.storage.mongo import jobs as mongo_jobs
 from support.api import Client
 from support.pipeline import World, make_photo
 
@@ -143,7 +144,7 @@ async def test_delayed_deletion_gets_no_work_before_its_time(
     await jobs.begin_due()
     assert await jobs.to_do() == []
     begins_at = datetime.fromisoformat(job["begins_at"])
-    monkeypatch.setattr("photo_pipeline.storage.mongo.jobs.utc_now", lambda: begins_at)
+    monkeypatch.setattr(mongo_jobs, "utc_now", lambda: begins_at)
     await jobs.begin_due()
     assert [str(due.id) for due in await jobs.to_do()] == [job["id"]]
 

@@ -10,6 +10,7 @@ import pytest
 from aiohttp import ClientPayloadError
 
 from photo_pipeline.api.endpoints.pictures.zipping import contents
+from photo_pipeline.api.endpoints.pictures.zipping import response as zipping_response
 from photo_pipeline.api.services.search import photo_choice
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
@@ -194,7 +195,7 @@ async def test_stalled_reader_is_disconnected(
             ended.set()
 
     monkeypatch.setattr(contents.Zip, "stream", endless)
-    monkeypatch.setattr("photo_pipeline.api.endpoints.pictures.zipping.response.MAX_STALL_S", 0.05)
+    monkeypatch.setattr(zipping_response, "MAX_STALL_S", 0.05)
     async with client.post("/photos/download", json={"photos": {"ids": [photo.id]}}) as sent:
         await asyncio.wait_for(ended.wait(), DEADLINE_S)
         with pytest.raises(ClientPayloadError):

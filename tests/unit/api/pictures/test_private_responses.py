@@ -16,6 +16,7 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.access.proxies import EVERYONE, TrustedProxies
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.endpoints import all_endpoints, documentation
+from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.api.server.app import MAX_URL_BYTES, serving
 from photo_pipeline.domain.presets.preset import Serve
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
@@ -133,7 +134,7 @@ async def test_responses_are_private_without_keys_too(api: Api, world: World) ->
 async def test_restricted_pictures_and_their_substitutes_are_private(
     api: Api, world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("photo_pipeline.api.endpoints.pictures.sizing.SIZE_TIMEOUT_S", 0)
+    monkeypatch.setattr(sizing, "SIZE_TIMEOUT_S", 0)
     signed = await _photo_of_ada(world, serve=Serve.SIGNED)
     for photo_id in (signed, await _photo_of_ada(world, Verdict.APPROVED)):
         path = f"/photos/{photo_id}"

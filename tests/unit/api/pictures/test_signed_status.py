@@ -3,6 +3,7 @@
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
+from photo_pipeline import clock
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.runtime.urls.signed_urls import Signer
@@ -14,7 +15,7 @@ NOON = 1_790_000_000 // 86_400 * 86_400 + 43_200
 
 async def test_etag_changes_when_urls_are_signed_again(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [NOON]
-    monkeypatch.setattr("photo_pipeline.clock.unix_time", lambda: now[0])
+    monkeypatch.setattr(clock, "unix_time", lambda: now[0])
     world = World()
     photo = make_photo(preset=Preset(name="members", stages={}, serve=Serve.SIGNED))
     await world.photos.insert(photo)

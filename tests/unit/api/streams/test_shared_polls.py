@@ -15,6 +15,7 @@ from photo_pipeline.api.access import control
 from photo_pipeline.api.access.api_keys.keys import Keyring, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import ACCESS, AccessControl
+from photo_pipeline.api.endpoints.streams import server_sent_events
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming import hints
 from photo_pipeline.domain.photo import utc_now
@@ -204,9 +205,7 @@ async def test_events_send_no_frame_after_a_ban(world, server, operator, monkeyp
         refusals.put_nowait(await control.wait_until_refused(request))
         return False
 
-    monkeypatch.setattr(
-        "photo_pipeline.api.endpoints.streams.server_sent_events.wait_until_refused", report_refusal
-    )
+    monkeypatch.setattr(server_sent_events, "wait_until_refused", report_refusal)
     ada = await operator.token("ada")
     photo = await queued(world)
     async with (

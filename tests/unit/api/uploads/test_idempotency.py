@@ -9,6 +9,7 @@ import pytest
 from aiohttp import hdrs, web
 from multidict import CIMultiDict, CIMultiDictProxy
 
+from photo_pipeline.api.uploading import admission
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.idempotency import MAX_KEY_LENGTH, REPLAYED, idempotency_key
 from photo_pipeline.domain.photo import utc_now
@@ -318,7 +319,7 @@ async def test_the_free_space_is_not_read_for_every_upload(
         return await real()
 
     monkeypatch.setattr(world.blobs, "free_bytes", free_bytes)
-    monkeypatch.setattr("photo_pipeline.api.uploading.admission.CHECK_SPACE_INTERVAL_S", 3600)
+    monkeypatch.setattr(admission, "CHECK_SPACE_INTERVAL_S", 3600)
     for _ in range(5):
         assert (await _post(client, _form(), {}))[0] == 202
     assert reads == 1

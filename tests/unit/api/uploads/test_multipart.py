@@ -8,6 +8,7 @@ from typing import cast
 import pytest
 from aiohttp import FormData, StreamReader
 
+from photo_pipeline.api.uploading import multipart
 from photo_pipeline.api.uploading.multipart import HEADER_BYTES, MultipartReader
 from photo_pipeline.errors import InvalidRequestError
 
@@ -177,6 +178,6 @@ async def test_a_content_type_without_a_valid_boundary_is_refused(boundary: str)
 
 
 async def test_a_client_that_stalls_is_cut_off(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.api.uploading.multipart.STALL_S", 0.01)
+    monkeypatch.setattr(multipart, "STALL_S", 0.01)
     with pytest.raises(TimeoutError):
         await _read(LIMIT + b"\r\n" + HEAD + b"half", stalls=True)

@@ -9,6 +9,8 @@ from pathlib import Path
 import pytest
 from aiohttp.test_utils import TestServer
 
+from photo_pipeline.api.endpoints import blocklist
+from photo_pipeline.cli.remote import connection as remote_connection
 from photo_pipeline.cli.remote.blocklist import commands
 from photo_pipeline.cli.remote.blocklist.commands import (
     add_known,
@@ -16,6 +18,7 @@ from photo_pipeline.cli.remote.blocklist.commands import (
     remove_known,
 )
 from photo_pipeline.domain.rules.removal.blocklist import BasicHashes
+from photo_pipeline.domain.values.pictures import fingerprint
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.pipeline.stages import detect, resize
 from support.api import api_over
@@ -40,7 +43,7 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     tmp_path: Path,
 ) -> None:
     monkeypatch.setattr(commands, "MAX_PICTURES_PER_REQUEST", 2)
-    monkeypatch.setattr("photo_pipeline.cli.remote.connection.MAX_PAGE_SIZE", 2)
+    monkeypatch.setattr(remote_connection, "MAX_PAGE_SIZE", 2)
     path = tmp_path / "hashes.txt"
     path.write_text("\r\n".join(["phash", *DCT_HASHES]))
     for message in ("5 added as dct_hash", "0 added, 5 already listed as dct_hash"):
@@ -55,7 +58,7 @@ async def test_a_list_is_added_in_parts_shown_and_removed(
     assert await remove_known(DCT_HASHES[:1], url, None, label=None) == 0
     assert await remove_known(DCT_HASHES[:2], url, None, label=None) == 1
     assert f"{DCT_HASHES[0]}: no blocklist entry" in "".join(capsys.readouterr())
-    monkeypatch.setattr("photo_pipeline.api.endpoints.blocklist.MAX_REMOVED", 2)
+    monkeypatch.setattr(blocklist, "MAX_REMOVED", 2)
     assert await remove_known([], url, None, label="list-a") == 0
     assert capsys.readouterr().out == "3 removed\n"
     assert await list_known(url, None, label=None, limit=3, as_json=False) == 0
@@ -119,9 +122,7 @@ async def test_a_removal_needs_ids_or_a_label(url: str) -> None:
 async def test_picture_is_added_to_a_service_that_refuses_its_fingerprint(
     url: str, world: World, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(
-        "photo_pipeline.domain.values.pictures.fingerprint.VERSION", 0
-    )  # not the sandbox's
+    monkeypatch.setattr(fingerprint, "VERSION", 0)  # not the sandbox's
     assert await add_known([PHOTO], url, None, label="spam", as_json=False) == 0
     (entry,) = world.blocklist.pictures.values()
     assert entry.hash

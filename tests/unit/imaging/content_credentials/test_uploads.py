@@ -23,6 +23,7 @@ from photo_pipeline.imaging.content_credentials.jumbf import box, cbor_box, supe
 from photo_pipeline.imaging.content_credentials.labels import SourceLabels, read_labels
 from photo_pipeline.imaging.content_credentials.manifest import Certificate, sign
 from photo_pipeline.imaging.content_credentials.reading import use_trust_list
+from photo_pipeline.imaging.metadata import manifests as metadata_manifests
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata
 from photo_pipeline.imaging.metadata.manifest_items import MAX_ITEMS, manifest_items
 from photo_pipeline.imaging.metadata.manifests import could_read_more, find_manifests
@@ -59,7 +60,7 @@ def found(data: bytes) -> dict[str, Any]:
 
 
 def test_photo_without_manifest_does_not_load_the_library(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.imaging.metadata.manifests.read_credentials", None)
+    monkeypatch.setattr(metadata_manifests, "read_credentials", None)
     assert found(picture()) == {"state": "none"}
 
 

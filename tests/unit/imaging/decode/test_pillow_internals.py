@@ -14,6 +14,7 @@ from PIL.GifImagePlugin import GifImageFile
 from PIL.TiffImagePlugin import ImageFileDirectory_v2, TiffImageFile
 
 from photo_pipeline.errors import TooManyPixelsError, UnsupportedFormatError
+from photo_pipeline.imaging.decode import animation as decode_animation
 from photo_pipeline.imaging.decode.animation import open_frames
 from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.imaging.decode.opening import open_upright
@@ -113,7 +114,7 @@ def test_decoded_webp_can_still_be_played() -> None:
 def test_cropped_avif_has_each_frame_with_its_duration(monkeypatch: pytest.MonkeyPatch) -> None:
     data = animation("AVIF", speed=10)
     cropped = CroppedAvif(io.BytesIO(data), AvifImageFile(io.BytesIO(data)), (2, 2, 10, 8))
-    monkeypatch.setattr("photo_pipeline.imaging.decode.animation.reopened", lambda _: cropped)
+    monkeypatch.setattr(decode_animation, "reopened", lambda _: cropped)
     frames = open_frames(data, (8, 6))
     assert frames.durations_ms == (300, 300)
     assert [np.asarray(frame)[3, 4].argmax() for frame in frames.images] == [0, 2]

@@ -22,6 +22,7 @@ from photo_pipeline.errors import (
 )
 from photo_pipeline.pipeline.subscribers import Tools, load
 from photo_pipeline.pipeline.subscribers.notify import WebhookTarget
+from photo_pipeline.pipeline.webhooks import receiver
 from photo_pipeline.pipeline.webhooks.receiver import (
     GONE_S,
     MAX_CALLS,
@@ -140,7 +141,7 @@ async def test_410_suspends_calls_for_an_hour(
     assert len(receivers.calls) == 1
     assert [line["event"] for line in lines] == ["webhook.gone"]
     later = time.monotonic() + GONE_S
-    monkeypatch.setattr("photo_pipeline.pipeline.webhooks.receiver.time.monotonic", lambda: later)
+    monkeypatch.setattr(receiver.time, "monotonic", lambda: later)
     await webhook(make_outcome())
     assert len(receivers.calls) == 2
 

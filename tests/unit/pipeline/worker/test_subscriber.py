@@ -11,6 +11,7 @@ import pytest
 import structlog
 from prometheus_client import generate_latest
 
+from photo_pipeline import clock
 from photo_pipeline.domain.messages.bodies import OutcomeEvent, deletion_event
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.rules.changes import photo_deleted
@@ -235,7 +236,7 @@ async def test_a_receiver_can_ask_for_a_longer_delay(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     now = 1_000_000.0
-    monkeypatch.setattr("photo_pipeline.clock.unix_time", lambda: now)
+    monkeypatch.setattr(clock, "unix_time", lambda: now)
     recipient.failures += [WebhookFailedError("later", wait_s=662)]
     event = make_outcome()
     await consumer(_delivery(event.encode()))

@@ -18,6 +18,7 @@ from photo_pipeline.domain.values.status import EventType, PhotoStatus
 from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.pipeline.broker.queue_counts import CountQueues, QueueCount
 from photo_pipeline.pipeline.outbox import Outbox
+from photo_pipeline.reconcile.jobs import runner as jobs_runner
 from photo_pipeline.reconcile.jobs.actions import DONE, Reprocess
 from photo_pipeline.reconcile.jobs.claims import delete_photos
 from photo_pipeline.reconcile.jobs.runner import JobRunner
@@ -25,6 +26,7 @@ from photo_pipeline.reconcile.jobs.stage_queues import StageQueues
 from photo_pipeline.reconcile.jobs.throttle import Throttle
 from photo_pipeline.reconcile.outbox import flush_outbox
 from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.storage.mongo import jobs as mongo_jobs
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from support.fakes.dead_letters import FakeDeadLetters
 from support.fakes.faults import Death, FaultInjector, ProcessKilled
@@ -41,7 +43,7 @@ NEW = Preset(name="new", stages={name: {} for name in STAGES})
 
 @pytest.fixture(autouse=True)
 def short_lists(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.storage.mongo.jobs.PHOTOS_PER_LIST", 3)
+    monkeypatch.setattr(mongo_jobs, "PHOTOS_PER_LIST", 3)
 
 
 def _queues(count: CountQueues) -> StageQueues:
@@ -247,10 +249,8 @@ async def test_skipped_photos_wait_for_no_worker(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     # A step must not run out of time, however slow the database is.
-    monkeypatch.setattr("photo_pipeline.reconcile.jobs.runner.STEP_S", 3600)
-    monkeypatch.setattr(
-        "photo_pipeline.reconcile.jobs.runner.wait_for_stop", lambda *_: asyncio.sleep(0.05)
-    )
+    monkeypatch.setattr(jobs_runner, "STEP_S", 3600)
+    monkeypatch.setattr(jobs_runner, "wait_for_stop", lambda *_: asyncio.sleep(0.05))
     ids, jobs = await _photos(world, 30), world.jobs
     for photo_id in ids:
         world.entomb(photo_id)

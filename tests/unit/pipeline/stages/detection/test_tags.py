@@ -15,6 +15,7 @@ import pytest
 from PIL import Image
 
 from generators.embed_vocabulary import embed
+from photo_pipeline.detectors import tags
 from photo_pipeline.detectors.inference.siglip import LOGIT_BIAS, LOGIT_SCALE, text_vector
 from photo_pipeline.detectors.tags import BONUS, WordVectors, select_tags, word_vectors
 from photo_pipeline.detectors.vocabulary import Word, vocabulary
@@ -274,7 +275,7 @@ def test_rule_is_met_by_the_tag_of_a_view() -> None:
 
 
 def test_face_meets_a_rule_for_people(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.detectors.tags.select_tags", lambda *_: ())
+    monkeypatch.setattr(tags, "select_tags", lambda *_: ())
     assert _rules_by_tags("astronaut.jpg", "people")["rules"] == []
     facts = _rules_by_tags("astronaut.jpg", "people", detectors=("faces",), min_face=0.5)
     assert _names(facts["flags"]) == ["people"]

@@ -33,6 +33,8 @@ from photo_pipeline.errors import (
     UnreadableImageError,
 )
 from photo_pipeline.pipeline import stages
+from photo_pipeline.pipeline.worker.sandbox import pool as sandbox_pool
+from photo_pipeline.pipeline.worker.sandbox import process
 from photo_pipeline.pipeline.worker.sandbox.executor import Sandbox, Step, sandbox
 from photo_pipeline.pipeline.worker.sandbox.memory import MAX_IDLE_GROWTH_BYTES
 from photo_pipeline.pipeline.worker.sandbox.process import LIBRARY_BYTES, start_child
@@ -515,11 +517,11 @@ async def test_slow_start_postpones_the_photo_is_reported_and_continues(
         return started[-1]
 
     monkeypatch.setattr("asyncio.create_subprocess_exec", spawn_frozen)
-    monkeypatch.setattr("photo_pipeline.pipeline.worker.sandbox.process.SLOW_START_INTERVAL_S", 0.1)
+    monkeypatch.setattr(process, "SLOW_START_INTERVAL_S", 0.1)
     first.kill()
     await until(lambda: _gone(first.pid))
     with structlog.testing.capture_logs() as logs, monkeypatch.context() as patch:
-        patch.setattr("photo_pipeline.pipeline.worker.sandbox.pool.MAX_START_WAIT_S", 0.1)
+        patch.setattr(sandbox_pool, "MAX_START_WAIT_S", 0.1)
         with pytest.raises(SandboxUnavailableError, match="still loading"):
             await _run(pool, "hello")
         await until(lambda: any(each["event"] == "child.slow_start" for each in logs))
@@ -529,6 +531,6 @@ async def test_slow_start_postpones_the_photo_is_reported_and_continues(
 
 
 async def test_hanging_start_names_the_stage(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("photo_pipeline.pipeline.worker.sandbox.process.START_TIMEOUT_S", 0)
+    monkeypatch.setattr(process, "START_TIMEOUT_S", 0)
     with pytest.raises(TimeoutError, match="the process for resize has not started within 0 s"):
         await start_child(["resize"], SETTINGS, confined=True)
