@@ -69,7 +69,7 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
     missing_setting = subscriber.missing_setting(settings)
     heartbeats = MongoSubscriberUses(resources.database)
     async with AsyncExitStack() as stack:
-        opened = await stack.enter_async_context(subscriber(tools))
+        opened = await stack.enter_async_context(subscriber.open(tools))
         # A subscriber yields one handler, or a mapping with a handler for each of its receivers.
         own_handlers = opened if isinstance(opened, Mapping) else {EVERY_RECEIVER: opened}
         handlers: Mapping[str, Handle]

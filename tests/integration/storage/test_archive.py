@@ -13,12 +13,11 @@ from pathlib import Path
 import pytest
 
 from photo_pipeline.errors import BlobUnavailableError
-from photo_pipeline.pipeline.subscribers import Tools, load
-from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.pipeline.subscribers import load
 from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.storage.local.files import FileBlobs
 from support.archived import ORIGINAL, RENDITIONS, Service, folder, stored
-from support.fakes.stores import FakeDeliveries
+from support.subscribers import make_tools
 
 MIB = 1024 * 1024
 
@@ -36,14 +35,12 @@ def service(tmp_path: Path, root: Path) -> Service:
 async def test_the_setting_names_the_folder(tmp_path: Path, root: Path) -> None:
     service = Service(blobs=FileBlobs(tmp_path / "photos"))
     photo, event = await service.finish()
-    tools = Tools(
-        settings=read_settings({"PHOTO_ARCHIVE_URL": root.as_uri()}),
+    tools = make_tools(
+        read_settings({"PHOTO_ARCHIVE_URL": root.as_uri()}),
         photos=service.photos,
         blobs=service.blobs,
-        deliveries=FakeDeliveries(),
-        metrics=Metrics(),
     )
-    async with load("archive")(tools) as handle:
+    async with load("archive").open(tools) as handle:
         await handle(event)
     entry = root / folder(photo)
     assert (entry / "original" / "photo.jpg").read_bytes() == ORIGINAL

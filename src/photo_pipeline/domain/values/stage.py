@@ -117,8 +117,7 @@ class Picture:
     built-in stages need not set it.
 
     A name such as ``640-monochrome`` makes it a copy of the rendition ``640``. To get a receipt,
-    pass it to ``imaging.checks.receipts.certified``. To change a field, use
-    ``dataclasses.replace``.
+    pass it to ``certified``. To change a field, use ``dataclasses.replace``.
     """
 
     name: str

@@ -6,8 +6,8 @@ packages.
 """
 
 from collections.abc import Awaitable, Callable, Mapping
-from contextlib import AbstractAsyncContextManager, nullcontext
-from dataclasses import dataclass, field
+from contextlib import AbstractAsyncContextManager
+from dataclasses import dataclass
 from types import ModuleType
 from typing import Final
 
@@ -18,7 +18,6 @@ from photo_pipeline.runtime.health.checks import Health
 from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.runtime.settings import Settings
 from photo_pipeline.runtime.urls.signed_urls import Signer
-from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.delivery_log import DeliveryLog
 from photo_pipeline.storage.identity.purpose import Purpose
@@ -36,14 +35,11 @@ OpenStorage = Callable[[str, Purpose], AbstractAsyncContextManager[Blobs]]
 """Open an additional storage by its URL."""
 
 
-def _open_unconfirmed(url: str, _: Purpose) -> AbstractAsyncContextManager[Blobs]:
-    return nullcontext(open_blobs(url))
-
-
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Tools:
     """What a subscriber may use.
 
+    The fields are public, but the methods of their classes are internal and may change.
     Events wait while a storage from ``open_storage`` is not the one that belongs to the database.
     """
 
@@ -52,10 +48,10 @@ class Tools:
     blobs: Blobs
     deliveries: DeliveryLog
     metrics: Metrics
-    open_storage: OpenStorage = _open_unconfirmed
-    purges: MongoPurges | None = None
-    health: Health = field(default_factory=Health)
-    signer: Signer = field(default_factory=Signer)  # signs the URLs of pictures
+    open_storage: OpenStorage
+    purges: MongoPurges
+    health: Health
+    signer: Signer  # signs the URLs of pictures
 
 
 OpenSubscriber = Callable[[Tools], AbstractAsyncContextManager[Handle | Mapping[str, Handle]]]
@@ -68,7 +64,7 @@ restart. Each receiver then has its own queue, retries and dead letters."""
 ALL_EVENTS: Final = OUTCOMES | OUTBOX_EVENTS | EDIT_EVENTS | {EventType.PHOTO_DELETED}
 
 DEFAULT_EVENTS: Final = OUTCOMES | {EventType.PHOTO_APPROVED, EventType.PHOTO_REJECTED}
-"""The default leaves out the events that subscribers written for release 0.1.0 do not know."""
+"""The events of a subscriber that does not choose any: outcomes and moderators' decisions."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -91,19 +87,6 @@ class Subscriber:
     missing_setting: Callable[[Settings], str | None] = lambda _: None
     """Return the name of an unset setting without which the subscriber ignores every event."""
 
-    def __call__(self, tools: Tools) -> AbstractAsyncContextManager[Handle | Mapping[str, Handle]]:
-        return self.open(tools)
-
-
-_LEGACY_ATTRIBUTES: Final = {
-    "open_subscriber": "open",
-    "EVENTS": "events",
-    "READS_FILES": "reads_files",
-    "PREFETCH": "prefetch",
-    "missing_setting": "missing_setting",
-}
-"""Older modules have these attributes instead of a ``SUBSCRIBER``; each maps to a field."""
-
 
 def load(name: str) -> Subscriber:
     """Import the module of the subscriber *name*, and return its ``SUBSCRIBER``.
@@ -115,32 +98,6 @@ def load(name: str) -> Subscriber:
 
 def _subscriber_of(module: ModuleType) -> Subscriber:
     subscriber = getattr(module, "SUBSCRIBER", None)
-    if isinstance(subscriber, Subscriber):
-        return subscriber
-    if not hasattr(module, "open_subscriber"):
+    if not isinstance(subscriber, Subscriber):
         raise TypeError(f"{module.__name__}.SUBSCRIBER is not a Subscriber")
-    fields = {
-        name: getattr(module, attribute)
-        for attribute, name in _LEGACY_ATTRIBUTES.items()
-        if hasattr(module, attribute)
-    }
-    return Subscriber(**fields)
-
-
-# Functions of earlier releases, kept for compatibility.
-
-
-def events_of(name: str) -> frozenset[EventType]:
-    return load(name).events
-
-
-def reads_files(name: str) -> bool:
-    return load(name).reads_files
-
-
-def missing_setting(name: str, settings: Settings) -> str | None:
-    return load(name).missing_setting(settings)
-
-
-def prefetch_of(name: str, default: int) -> int:
-    return load(name).prefetch or default
+    return subscriber

@@ -9,7 +9,7 @@ This subscriber also sends the pending cache purges; see ``pipeline/purging.py``
 
 import time
 from collections.abc import AsyncIterator, Callable, Mapping
-from contextlib import asynccontextmanager, nullcontext
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from functools import partial
 from hashlib import sha256
@@ -115,14 +115,12 @@ async def open_subscriber(tools: Tools) -> AsyncIterator[Handle | Mapping[str, H
 async def _open_purges(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
     """Yield a handler for each purge URL.
 
-    With a store of purges, the handlers only record a purge, and a background task sends it.
-    Without a store, each handler calls its cache itself.
+    The handlers only record a purge, and a background task sends it.
     """
     settings = tools.settings.notify
     store = tools.purges
     if not settings.purge_urls:  # nothing can be purged, so stop counting purges as pending
-        retiring = run_in_background(retire_purges(store)) if store else nullcontext()
-        async with retiring:
+        async with run_in_background(retire_purges(store)):
             yield {}
         return
     log.info("purges.on", caches=[place(url) for url in settings.purge_urls])
@@ -133,9 +131,6 @@ async def _open_purges(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
             )
             for url in settings.purge_urls
         }
-        if store is None:
-            yield caches
-            return
         delays_s = tools.settings.retry_delays_s(NAME)
         purgers = [
             CachePurger(
@@ -152,7 +147,7 @@ async def _open_purges(tools: Tools) -> AsyncIterator[Mapping[str, Handle]]:
 
 
 async def _add_purge(store: MongoPurges, event: OutcomeEvent) -> None:
-    """Schedule the purge for *event*, in case it is from an earlier release that did not do so."""
+    """Schedule the purge for *event*. A queued event may be from a change that recorded none."""
     if outdates_pictures(event):
         await store.add(event.photo_id, event.at)
 

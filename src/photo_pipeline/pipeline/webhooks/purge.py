@@ -1,6 +1,5 @@
 """The request that purges photos from a CDN or cache by their tags."""
 
-import asyncio
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -11,7 +10,6 @@ import structlog
 from pydantic import SecretStr
 
 from photo_pipeline.domain.messages.bodies import OUTCOMES, OutcomeEvent
-from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.moderation import Gate
 from photo_pipeline.domain.values.status import REPORT_EVENTS, EventType
 from photo_pipeline.pipeline.webhooks.receiver import Receiver
@@ -42,8 +40,8 @@ class Purge:
     def default_batch(self) -> int:
         """How many ids the cache accepts in one request, unless its response states a number.
 
-        An unknown cache gets one id at a time. Its purge handler may have been written for release
-        0.3.0, and would then read only the first id, but still report success.
+        An unknown cache gets one id at a time. Its purge handler may read only the first id, and
+        still report success.
         """
         return MAX_TAGS if urlsplit(self.url).hostname in (_CLOUDFLARE, _FASTLY) else 1
 
@@ -66,19 +64,6 @@ class Purge:
         if token:
             headers["Authorization"] = f"Bearer {token}"
         return json.dumps({"tags": tags}).encode(), headers | {"Content-Type": "application/json"}
-
-    async def __call__(self, event: OutcomeEvent) -> None:
-        """Purge the photo of *event* now and again later. Subscribers of release 0.3.0 use this."""
-        if not outdates_pictures(event):
-            return
-        age_s = max(0, (utc_now() - event.at).total_seconds())  # the event's clock may be ahead
-        delays_s = [0.0]
-        if age_s < REPEAT_AFTER_S:
-            delays_s.append(REPEAT_AFTER_S - age_s)
-        for delay_s in delays_s:
-            await asyncio.sleep(delay_s)
-            async with self.receiver.calling():
-                await self.photos([event.photo_id])
 
 
 def outdates_pictures(event: OutcomeEvent) -> bool:

@@ -21,15 +21,13 @@ from photo_pipeline.errors import (
     MissingBlobError,
     UnknownPhotoError,
 )
-from photo_pipeline.pipeline.subscribers import Tools, load
-from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.pipeline.subscribers import load
 from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.storage.blobs import rendition_key
 from support.archived import ORIGINAL, RENDITIONS, Service, folder
 from support.fakes.blobs import FakeBlobs, FakeUpload
 from support.fakes.faults import FaultInjector, ProcessKilled
-from support.fakes.photos import FakePhotos
-from support.fakes.stores import FakeDeliveries
+from support.subscribers import make_tools
 
 
 @pytest.fixture
@@ -399,15 +397,9 @@ async def _archived_under(faults: FaultInjector) -> None:
 
 async def test_without_a_url_it_logs_once_that_it_is_off() -> None:
     _, event = await Service().finish()
-    tools = Tools(
-        settings=read_settings({}),
-        photos=FakePhotos(),
-        blobs=FakeBlobs(),
-        deliveries=FakeDeliveries(),
-        metrics=Metrics(),
-    )
+    tools = make_tools(read_settings({}))
     with structlog.testing.capture_logs() as lines:
-        async with load("archive")(tools) as handle:
+        async with load("archive").open(tools) as handle:
             await handle(event)
             await handle(event)
     shown = [line for line in lines if line["log_level"] != "debug"]

@@ -6,10 +6,10 @@ import pytest
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.pipeline.outbox import start_background
-from photo_pipeline.pipeline.subscribers import Tools, load
+from photo_pipeline.pipeline.subscribers import load
 from photo_pipeline.runtime.settings import read_settings
-from support.fakes.stores import FakeDeliveries
 from support.pipeline import World, make_photo
+from support.subscribers import make_tools
 
 pytestmark = pytest.mark.mongodb
 
@@ -23,12 +23,8 @@ async def test_background_wait_is_excluded_from_processing_time(world: World) ->
     await world.photos.insert(photo)
     await start_background(photo, world.photos, world.publisher)
     await world.run()
-    tools = Tools(
-        settings=read_settings({}),
-        photos=world.photos,
-        blobs=world.blobs,
-        deliveries=FakeDeliveries(),
-        metrics=world.metrics,
+    tools = make_tools(
+        read_settings({}), photos=world.photos, blobs=world.blobs, metrics=world.metrics
     )
     async with load("monitor").open(tools) as handle:
         assert callable(handle)

@@ -30,15 +30,13 @@ from photo_pipeline.pipeline.webhooks.receiver import (
     MAX_TIMEOUTS,
     Receiver,
 )
-from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.runtime.urls.signed_urls import Signer
 from photo_pipeline.runtime.webhook_signing import signed_headers
-from support.fakes.blobs import FakeBlobs
 from support.fakes.faults import FaultInjector, ProcessKilled
-from support.fakes.photos import FakePhotos
 from support.fakes.stores import FakeDeliveries
 from support.pipeline import TRACE, make_outcome
+from support.subscribers import make_tools
 from support.webhook_receiver import receiving
 
 FIRST = "https://first.example/hook"
@@ -172,13 +170,7 @@ async def test_hanging_receiver_is_probed_by_one_event_at_a_time(receivers: Rece
 
 
 def _tools(**environment: Any) -> Tools:
-    return Tools(
-        settings=read_settings(environment),
-        photos=FakePhotos(),
-        blobs=FakeBlobs(),
-        deliveries=FakeDeliveries(),
-        metrics=Metrics(),
-    )
+    return make_tools(read_settings(environment))
 
 
 def _tools_for(*urls: str, networks: str = "127.0.0.1/32") -> Tools:
@@ -204,7 +196,7 @@ async def test_check_fails_after_five_failed_calls_in_a_row_until_one_succeeds()
         url = server.url.replace("//", "//hush:hush@") + "/hush?key=hush"
         tools = _tools_for(url, f"{server.url}/healthy")
         tools.health.started()
-        async with load("notify")(tools) as webhooks:
+        async with load("notify").open(tools) as webhooks:
             broken, healthy = webhooks.values()
             await _fail(broken, MAX_FAILURES - 1)
             await broken(make_outcome())
@@ -231,7 +223,7 @@ async def test_check_counts_calls_that_reach_no_receiver(
     closed_port: int, networks: str, reason: str
 ) -> None:
     tools = _tools_for(f"http://127.0.0.1:{closed_port}/hush", networks=networks)
-    async with load("notify")(tools) as webhooks:
+    async with load("notify").open(tools) as webhooks:
         await _fail(*webhooks.values(), MAX_FAILURES)
         failures = await tools.health.failures()
     assert reason in failures["webhooks"]
@@ -242,7 +234,7 @@ async def test_check_fails_at_the_first_410() -> None:
     async with receiving() as server:
         server.responses["/hook"] = deque([web.Response(status=410)])
         tools = _tools_for(f"{server.url}/hook")
-        async with load("notify")(tools) as webhooks:
+        async with load("notify").open(tools) as webhooks:
             await _fail(*webhooks.values(), 1)
             failures = await tools.health.failures()
     assert f"{server.url} returned 410" in failures["webhooks"]
@@ -250,7 +242,7 @@ async def test_check_fails_at_the_first_410() -> None:
 
 async def test_without_a_url_it_logs_that_and_ignores_events() -> None:
     with structlog.testing.capture_logs() as lines:
-        async with load("notify")(_tools()) as handle:
+        async with load("notify").open(_tools()) as handle:
             await handle(make_outcome())
     assert [line["event"] for line in lines] == ["webhooks.off"]
 
@@ -259,7 +251,7 @@ async def test_the_log_contains_no_secrets_of_urls() -> None:
     url = "https://user:password@hooks.example:8443/path?token=t"
     tools = _tools(PHOTO_WEBHOOK_URLS=f"{url},{url}", PHOTO_WEBHOOK_SECRET="0123456789abcdef")  # noqa: S106
     with structlog.testing.capture_logs() as lines:
-        async with load("notify")(tools):
+        async with load("notify").open(tools):
             pass
     assert lines[-1]["receivers"] == ["https://hooks.example:8443"]
     assert not any(secret in str(lines) for secret in ("password", "token", "0123456789abcdef"))
@@ -271,7 +263,7 @@ async def test_the_log_contains_no_secrets_of_urls() -> None:
 async def test_plain_text_secret_logs_a_warning_with_a_remedy(secret: str, *, warned: bool) -> None:
     tools = _tools(PHOTO_WEBHOOK_URLS=FIRST, PHOTO_WEBHOOK_SECRET=secret)
     with structlog.testing.capture_logs() as lines:
-        async with load("notify")(tools):
+        async with load("notify").open(tools):
             pass
     warnings = [line["remedy"] for line in lines if line["log_level"] == "warning"]
     recipe = 'PHOTO_WEBHOOK_SECRET="whsec_$(openssl rand -base64 32)"'
@@ -284,7 +276,7 @@ async def test_an_invalid_secret_is_an_error_at_start() -> None:
         PHOTO_WEBHOOK_SECRET="whsec_not*base64!",  # noqa: S106
     )
     with pytest.raises(SettingsError, match="PHOTO_WEBHOOK_SECRET") as caught:
-        async with load("notify")(tools):
+        async with load("notify").open(tools):
             pass
     assert "not*base64" not in str(caught.value)
 

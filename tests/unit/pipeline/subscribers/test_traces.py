@@ -9,10 +9,10 @@ from aiohttp import web
 from photo_pipeline.domain.messages.bodies import OutcomeEvent
 from photo_pipeline.domain.values.trace_context import Trace, trace_of, tracing
 from photo_pipeline.errors import BlobUnavailableError
-from photo_pipeline.pipeline.subscribers import Tools, load
+from photo_pipeline.pipeline.subscribers import load
 from photo_pipeline.runtime.settings import read_settings
-from support.fakes.stores import FakeDeliveries
 from support.pipeline import TRACE, World, make_photo
+from support.subscribers import make_tools
 from support.webhook_receiver import Receiver, receiving
 
 _, TRACE_ID, PARENT, _ = TRACE.split("-")
@@ -27,11 +27,10 @@ async def _outcome(world: World) -> OutcomeEvent:
 
 async def _export(world: World, url: str, *events: OutcomeEvent, trace: str = TRACE) -> None:
     """Let ``monitor`` handle *events*."""
-    tools = Tools(
-        settings=read_settings({"PHOTO_TRACES_URL": url}),
+    tools = make_tools(
+        read_settings({"PHOTO_TRACES_URL": url}),
         photos=world.photos,
         blobs=world.blobs,
-        deliveries=FakeDeliveries(),
         metrics=world.metrics,
     )
     async with load("monitor").open(tools) as handle:

@@ -18,15 +18,13 @@ from photo_pipeline.domain.rules.changes import photo_deleted
 from photo_pipeline.domain.values.status import REPORT_EVENTS, EventType
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, WebhookFailedError
 from photo_pipeline.pipeline.broker.deliveries import Delivery, Settlement
-from photo_pipeline.pipeline.subscribers import ALL_EVENTS, DEFAULT_EVENTS, Tools, load
+from photo_pipeline.pipeline.subscribers import ALL_EVENTS, DEFAULT_EVENTS, load
 from photo_pipeline.pipeline.worker.events.failures import EventFailures
 from photo_pipeline.pipeline.worker.events.subscriber import SubscriberConsumer
 from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.runtime.settings import read_settings
-from support.fakes.blobs import FakeBlobs
-from support.fakes.photos import FakePhotos
-from support.fakes.stores import FakeDeliveries
 from support.pipeline import TRACE, make_outcome, make_photo
+from support.subscribers import make_tools
 
 KEY = "processed_images.test"
 
@@ -270,14 +268,8 @@ async def test_the_monitor_logs_one_line_and_counts(ahead_s: int) -> None:
     event = make_outcome()
     # The clock of the API may be ahead of the worker's.
     event = event.model_copy(update={"at": event.at - timedelta(seconds=ahead_s)})
-    tools = Tools(
-        settings=read_settings({}),
-        photos=FakePhotos(),
-        blobs=FakeBlobs(),
-        deliveries=FakeDeliveries(),
-        metrics=metrics,
-    )
-    async with load("monitor")(tools) as handle:
+    tools = make_tools(read_settings({}), metrics=metrics)
+    async with load("monitor").open(tools) as handle:
         with structlog.testing.capture_logs() as lines:
             await handle(event)
     (line,) = lines
