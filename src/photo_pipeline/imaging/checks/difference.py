@@ -109,7 +109,7 @@ def colour_difference(one: Pixels, other: Pixels) -> list[float]:
     return _means(exact.reshape(first.shape[:-1]))
 
 
-def _means(values: Pixels) -> list[float]:
+def _means(values: NDArray[np.floating]) -> list[float]:
     """Return the mean of each picture over bands and windows."""
     return [sum(row) / len(row) for row in values.reshape(len(values), -1).tolist()]
 

@@ -69,4 +69,4 @@ def _light_table(gain: Gain, weight: float) -> NDArray[np.float32]:
 
 def _exposed(light: NDArray[np.float32], white: float) -> NDArray[np.uint8]:
     levels = 255 * (light / white).clip(0, 1) ** (1 / GAMMA)
-    return (levels + 0.5).astype(np.uint8)
+    return np.asarray((levels + 0.5).astype(np.uint8))

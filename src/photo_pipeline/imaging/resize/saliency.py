@@ -119,7 +119,7 @@ def _barriers(pixels: Levels) -> Levels:
         levels = np.ascontiguousarray(levels.swapaxes(0, 2))
         bounds = np.ascontiguousarray(bounds.swapaxes(0, 2))
         ranges = np.ascontiguousarray(ranges.swapaxes(0, 1))
-    return ranges
+    return np.asarray(ranges)
 
 
 def _propagate(bounds: Levels, ranges: Levels, levels: Levels) -> None:

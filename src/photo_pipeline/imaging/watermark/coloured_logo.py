@@ -265,7 +265,8 @@ class LogoVisibility:
 
 def _shares(mask: Image.Image, indices: Ints) -> NDArray[np.float64]:
     """Return the values of *mask* (L) at *indices*, from 0 to 1."""
-    return np.asarray(mask).take(indices, mode="clip") / 255
+    levels = np.asarray(mask).take(indices, mode="clip")
+    return np.asarray(levels / 255)
 
 
 def _colours(picture: Image.Image, indices: Ints) -> NDArray[np.uint8]:

@@ -160,7 +160,7 @@ def _light_table(curve: bytes, transfer: int | None, bits: int) -> hdr.Light:
 def _encoded(light: hdr.Light) -> NDArray[np.uint8]:
     """Encode linear *light* with the curve of sRGB, which Display P3 shares."""
     indexes = light.clip(0, 1) * (TABLE_SIZE - 1) + 0.5
-    return LINEAR_TO_SRGB.take(indexes.astype(np.uint16))
+    return np.asarray(LINEAR_TO_SRGB.take(indexes.astype(np.uint16)))
 
 
 def _band(shares: NDArray[Any]) -> Image.Image:

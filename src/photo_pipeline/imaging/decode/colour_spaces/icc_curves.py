@@ -22,7 +22,7 @@ def matrix_to_xyz(tags: Tags) -> Numbers:
     """Return X, Y and Z of red, green and blue as rows. Raises KeyError or struct.error."""
     names = (b"rXYZ", b"gXYZ", b"bXYZ")
     rows = [struct.unpack_from(">3i", tags[name], CONTENT_AT) for name in names]
-    return np.array(rows) / FIXED_ONE
+    return np.asarray(np.array(rows) / FIXED_ONE)
 
 
 def apply_curve(tag: bytes, values: Numbers) -> Numbers:
@@ -32,7 +32,7 @@ def apply_curve(tag: bytes, values: Numbers) -> Numbers:
     (count,) = struct.unpack_from(">I", tag, CONTENT_AT)
     points = np.frombuffer(tag, ">u2", count, offset=_CURVE_VALUES_AT)
     if count > 1:
-        return np.interp(values, np.linspace(0, 1, count), points / 65535)
+        return np.asarray(np.interp(values, np.linspace(0, 1, count), points / 65535))
     gamma = float(points[0]) / 256 if count else 1.0  # one point is a gamma in 8.8 bits (10.6)
     return values**gamma
 
