@@ -120,15 +120,6 @@ class OverloadedError(RetryableError):
     retry_after_s = 2  # most uploads take a second or two
 
 
-class RequestInProgressError(RetryableError, http_status=409):
-    """A request with this Idempotency-Key is still in progress.
-
-    Remedy: Retry after `Retry-After`. Only release 0.1.0 sends this code.
-    """
-
-    retry_after_s = 5  # by then most uploads have ended
-
-
 class UploadInProgressError(RetryableError, http_status=409):
     """Another upload to this URL is still in progress.
 

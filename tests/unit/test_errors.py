@@ -12,7 +12,6 @@ StoreUnavailableError      RetryableError       store_unavailable      503 yes 5
 BlobUnavailableError       RetryableError       storage_unavailable    503 yes 5
 StorageFullError           BlobUnavailableError storage_full           503 yes 60
 OverloadedError            RetryableError       overloaded             503 yes 2
-RequestInProgressError     RetryableError       request_in_progress    409 yes 5
 DetectionUnavailableError  RetryableError       detection_unavailable  503 yes 60
 BrokerUnavailableError     RetryableError       broker_unavailable     503 yes 5
 DecoderCrashedError        RetryableError       decoder_crashed        503 yes 5

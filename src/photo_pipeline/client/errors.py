@@ -11,7 +11,7 @@ from urllib.parse import parse_qsl
 import aiohttp
 from aiohttp import hdrs
 
-from photo_pipeline.errors import PermanentError, RequestInProgressError, RetryableError
+from photo_pipeline.errors import PermanentError, RetryableError
 from photo_pipeline.runtime.http.retry_after import retry_after_s
 from photo_pipeline.runtime.text.connection_errors import plain_reason
 
@@ -61,7 +61,7 @@ class UnexpectedAnswerError(PermanentError):
 class MalformedWebhookError(UnexpectedAnswerError, InvalidWebhookError):
     """``verify_webhook`` has found a correctly signed body that is not an event.
 
-    Programs for release 0.5.0 expect InvalidWebhookError, those for 0.6.0 UnexpectedAnswerError.
+    A handler for either of its bases catches it.
     """
 
 
@@ -104,7 +104,7 @@ def refusal(
     code, message = _problem(status, body)
     if status == HTTPStatus.UNAUTHORIZED:
         message += "; check PHOTO_API_KEY"
-    if status in TRY_AGAIN or code == RequestInProgressError.code:
+    if status in TRY_AGAIN:
         return BusyError(code, message, retry_after_s(headers.get(hdrs.RETRY_AFTER)))
     return RefusedError(code, message)
 

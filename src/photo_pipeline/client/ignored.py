@@ -25,10 +25,8 @@ def warn_of_ignored(
             continue
         message = f"the argument {name!r} had no effect: {reason}"
         if name == "private" and keywords[name]:
-            is_unknown = reason.startswith("unknown field")
-            cause = "the service is too old for private photos" if is_unknown else reason
             # With the id in the text, Python shows this warning for every photo, not only once.
-            message = f"the photo {photo_id} is NOT private, so visitors may see it: {cause}"
+            message = f"the photo {photo_id} is NOT private, so visitors may see it: {reason}"
         warnings.warn(message, stacklevel=_caller_stacklevel())
 
 

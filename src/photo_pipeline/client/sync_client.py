@@ -8,6 +8,7 @@ import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
 from typing import Any, Concatenate, ParamSpec, Self, TypeVar, cast, get_args
 
+from photo_pipeline.client.blocking_transport import BlockingClient
 from photo_pipeline.client.client import Client
 
 P = ParamSpec("P")
@@ -77,9 +78,6 @@ class SyncClient:
         headers: Mapping[str, str] | None = None,
         timeout_s: float | None = None,
     ) -> None:
-        # An installation with --no-deps, as release 0.9.0 advised it, has no urllib3.
-        from photo_pipeline.client.blocking_transport import BlockingClient  # noqa: PLC0415
-
         self._client = BlockingClient(url, key, headers=headers, timeout_s=timeout_s)
 
     def __enter__(self) -> Self:

@@ -66,13 +66,13 @@ async def test_both_clients_warn_of_an_update_at_the_callers_line(url: str) -> N
         assert ".update(" in linecache.getline(warning.filename, warning.lineno)
 
 
-async def test_old_service_causes_a_warning_that_names_the_public_photo(
+async def test_ignored_private_causes_a_warning_that_names_the_public_photo(
     new_client, url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    old_fields = tuple(name for name in form.Form.lenient_fields if name != "private")
-    monkeypatch.setattr(form.Form, "lenient_fields", old_fields)
+    other_fields = tuple(name for name in form.Form.lenient_fields if name != "private")
+    monkeypatch.setattr(form.Form, "lenient_fields", other_fields)
     monkeypatch.setattr(acceptance, "refuse_ignored_privacy", lambda *_: None)
-    with pytest.warns(UserWarning, match="is NOT private.*too old") as warned:
+    with pytest.warns(UserWarning, match="is NOT private.*unknown field") as warned:
         uploaded = await new_client(url).upload(PHOTO, private=True)
     assert uploaded.id in str(warned[0].message)
 

@@ -132,7 +132,7 @@ class UploadedPhotos:
             return list(page.get("items", ()))
         except BusyError:
             raise
-        except (RefusedError, UnexpectedAnswerError):  # earlier releases lack this filter
+        except (RefusedError, UnexpectedAnswerError):  # the key may lack the scope `read`
             self._can_search = False
             return ()
 

@@ -1,22 +1,18 @@
 """Upload many photos concurrently and follow them, in constant memory."""
 
 import asyncio
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
-from pathlib import Path
 from typing import Final
-from uuid import uuid4
 
 from photo_pipeline import client
 from photo_pipeline.cli.remote.connection import connected
-from photo_pipeline.cli.submit.output.saved import SaveFolder
 from photo_pipeline.cli.submit.privacy import has_ignored_private
 from photo_pipeline.cli.submit.progress import Phase, Progress
 from photo_pipeline.cli.submit.replacing import ReplacedUpload
 from photo_pipeline.cli.submit.result import Ending, PhotoChange, SubmitResult
 from photo_pipeline.cli.submit.sources.fetching import Fetcher, open_fetcher
-from photo_pipeline.cli.submit.sources.sidecars import NamedSidecars
 from photo_pipeline.cli.submit.sources.source import Source
 from photo_pipeline.cli.submit.upload import (
     SubmitOptions,
@@ -42,44 +38,6 @@ Watch = Callable[[int, Progress], None]
 
 Emit = Callable[[int, SubmitResult], None]
 """Called with the index of a file and its result."""
-
-
-async def submit_all(
-    files: Sequence[Path],
-    *,
-    url: str,
-    preset: str | None = None,
-    fields: Mapping[str, str] | None = None,
-    save_in: SaveFolder | None = None,
-    again: bool = False,
-    concurrency: int = CONCURRENCY,
-    headers: Mapping[str, str] | None = None,
-    watch: Watch | None = None,
-    stop: asyncio.Event | None = None,
-) -> list[SubmitResult]:
-    """Upload *files*, wait for all outcomes, and return the results in order.
-
-    Send the *preset* and the form *fields* with each file, and save the renditions in the folder
-    *save_in*. With *again*, create new photos for files that were uploaded before.
-
-    An error with one file becomes its result. Raises UnreachableError when the service does not
-    respond at all. When *stop* is set, files without a result are INTERRUPTED.
-    """
-    results = [SubmitResult(file=file) for file in files]
-    form = {"preset": preset} if preset else {}
-    form.update(fields or {})
-    sidecars = NamedSidecars()  # shared, so that each folder is listed only once
-    await submit_each(
-        (sidecars.add_to(Source(file)) for file in files),
-        SubmitOptions(form, save=save_in, key_salt=uuid4().hex if again else ""),
-        results.__setitem__,
-        url=url,
-        headers=headers,
-        concurrency=concurrency,
-        watch=watch,
-        stop=stop,
-    )
-    return results
 
 
 async def submit_each(

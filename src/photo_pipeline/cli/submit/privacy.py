@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Final
 
-from photo_pipeline.client import BusyError, Client, RefusedError, UnexpectedAnswerError, Uploaded
+from photo_pipeline.client import BusyError, Client, RefusedError, Uploaded
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import PhotoDeletedError, UnknownPhotoError
 
@@ -20,37 +20,21 @@ def has_ignored_private(uploaded: Uploaded) -> bool:
 
 
 class PrivateUploads:
-    """Stops private uploads to a service that would publish them, as releases up to 0.5.0 do."""
+    """Stops private uploads once the service has ignored ``private`` in an upload."""
 
     def __init__(self) -> None:
-        self._is_checked = False
-        self._obstacle = ""
+        self._was_ignored = False
 
-    async def check(self, service: Client, form: Mapping[str, str]) -> None:
+    def check(self, form: Mapping[str, str]) -> None:
         """Raise RefusedError if an upload of *form* should be private, but would be public."""
-        if not is_private(form):
-            return
-        if not self._is_checked and await _lacks_private_photos(service):
-            self._obstacle = "the service is too old for private photos"
-        self._is_checked = True
-        if self._obstacle:
-            raise RefusedError(NOT_PRIVATE, f"not uploaded, because {self._obstacle}")
+        if self._was_ignored and is_private(form):
+            message = "not uploaded, because the service has ignored 'private' for another file"
+            raise RefusedError(NOT_PRIVATE, message)
 
     def observe(self, uploaded: Uploaded) -> None:
         """Stop further private uploads if the service has ignored ``private`` in this one."""
         if has_ignored_private(uploaded):
-            self._obstacle = "the service has ignored 'private' for another file"
-
-
-async def _lacks_private_photos(service: Client) -> bool:
-    """Ask the API's description, which needs no scope; return False if a proxy withholds it."""
-    try:
-        description = await service.call("GET", "openapi.json")
-        return PRIVATE not in description["components"]["schemas"]["StatusDocument"]["properties"]
-    except BusyError:
-        raise
-    except (RefusedError, UnexpectedAnswerError, KeyError):
-        return False
+            self._was_ignored = True
 
 
 async def hide(service: Client, photo_id: str, *, dry_run: bool = False) -> bool:

@@ -43,14 +43,8 @@ class Progress:
     revision: int = 0
 
     @property
-    def stages_done(self) -> int:
-        return sum(status is StageStatus.DONE for status in self.stages.values())
-
-    @property
     def finished(self) -> bool:
         return isinstance(self.phase, Ending)
-
-    over = finished  # an alias: release 0.1.0 used this name
 
 
 Report = Callable[[Progress], None]

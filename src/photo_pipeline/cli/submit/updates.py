@@ -19,7 +19,6 @@ from photo_pipeline.runtime.text.user_input import find_word
 
 _TEXTS: Final = (ALT_TEXT, *SENT)
 _NOT_UPDATED: Final = "texts and metadata of earlier uploads are not updated"
-_NO_ENDPOINT: Final = ("not_found", "method_not_allowed", "http_404", "http_405")
 
 Notify = Callable[[str], None]
 
@@ -67,8 +66,6 @@ async def _copy_values(
     except RefusedError as error:
         if error.problem_code == MissingScopeError.code:
             notify(f"{_NOT_UPDATED}: {error.message}")
-        elif error.problem_code in _NO_ENDPOINT:
-            notify(f"{_NOT_UPDATED}: this needs a newer version of the service")
         elif error.problem_code not in (UnknownPhotoError.code, PhotoDeletedError.code):
             raise
         # A missing or deleted photo is no error here: the caller sees it in the status.

@@ -257,7 +257,7 @@ async def _find_or_create(
             )
             if earlier_id is not None:
                 return Uploaded(earlier_id, key, repeated=True)
-        await options.private_uploads.check(service, fields)
+        options.private_uploads.check(fields)
         name = printable(file.name)
         form = {**_unkeyed_fields(source, options), **fields}
         return await service.upload(file.path, name=name, idempotency_key=key, form=form)

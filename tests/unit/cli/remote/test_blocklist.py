@@ -18,7 +18,6 @@ from photo_pipeline.cli.remote.blocklist.commands import (
     remove_known,
 )
 from photo_pipeline.domain.rules.removal.blocklist import BasicHashes
-from photo_pipeline.domain.values.pictures import fingerprint
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.pipeline.stages import detect, resize
 from support.api import api_over
@@ -116,18 +115,6 @@ async def test_a_removal_needs_ids_or_a_label(url: str) -> None:
     for ids, label in (([], None), (DCT_HASHES, "a")):
         with pytest.raises(SettingsError, match="by id, or a whole list with --label"):
             await remove_known(ids, url, None, label=label)
-
-
-@pytest.mark.slow
-async def test_picture_is_added_to_a_service_that_refuses_its_fingerprint(
-    url: str, world: World, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    monkeypatch.setattr(fingerprint, "VERSION", 0)  # not the sandbox's
-    assert await add_known([PHOTO], url, None, label="spam", as_json=False) == 0
-    (entry,) = world.blocklist.pictures.values()
-    assert entry.hash
-    assert entry.fingerprint is None
-    assert "too old" in capsys.readouterr().err
 
 
 @contextmanager

@@ -94,13 +94,11 @@ async def test_only_one_file_waits_for_an_unreachable_service(tmp_path: Path) ->
     assert len(set(fake.keys)) <= 1
 
 
-@pytest.mark.parametrize(
-    ("status", "code"), [(503, "overloaded"), (503, "storage_full"), (409, "request_in_progress")]
-)
+@pytest.mark.parametrize("code", ["overloaded", "storage_full"])
 @pytest.mark.slow
-async def test_retry_after_is_respected(tmp_path: Path, status: int, code: str) -> None:
+async def test_retry_after_is_respected(tmp_path: Path, code: str) -> None:
     files = files_in(tmp_path, "a.jpg")
-    busy = problem(status, code, **{"Retry-After": "1"})
+    busy = problem(503, code, **{"Retry-After": "1"})
     phases: list[Any] = []
     async with serving(Fake(refusals={"a.jpg": [busy]})) as fake:
         began = time.monotonic()

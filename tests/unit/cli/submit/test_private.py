@@ -2,7 +2,7 @@
 
 import json
 from collections.abc import AsyncIterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
@@ -36,7 +36,6 @@ class Library:
     folder: Path
     capsys: pytest.CaptureFixture[str]
     url: str = ""
-    responses: dict[str, Any] = field(default_factory=dict)  # replace those of the API, by path
 
     async def run(
         self, table: str = "", *, key: str = "all", status: int = 0, **options: Any
@@ -70,8 +69,6 @@ async def library(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> AsyncIt
     @web.middleware
     async def process_first(request: web.Request, handler: Handler) -> web.StreamResponse:
         await world.run()
-        if request.path in library.responses:
-            return web.json_response(library.responses[request.path])
         return await handler(request)
 
     app.middlewares.append(process_first)
@@ -147,14 +144,6 @@ async def test_row_with_an_unusable_value_is_not_uploaded(library: Library) -> N
     output = await library.run(json.dumps(rows), status=1)
     assert "private must be true or false, not 'friends'" in output
     assert await library.privacy() == [("a.jpg", True)]
-
-
-async def test_old_service_gets_only_the_public_files(library: Library) -> None:
-    schemas = {"StatusDocument": {"properties": {"id": {}}}}
-    library.responses["/openapi.json"] = {"components": {"schemas": schemas}}
-    output = await library.run("path,private\na.jpg,true\nb.jpg,", status=1)
-    assert "not uploaded, because the service is too old" in output
-    assert await library.privacy() == [("b.jpg", False)]
 
 
 async def test_upload_whose_field_was_ignored_is_hidden_and_stops_the_others(

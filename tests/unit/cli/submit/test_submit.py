@@ -7,7 +7,6 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.cli.submit.batch import submit_all
 from photo_pipeline.cli.submit.command import submit
 from photo_pipeline.cli.submit.progress import Progress
 from photo_pipeline.cli.submit.result import Ending
@@ -141,14 +140,3 @@ async def test_a_refusal_during_the_upload_is_reported(tmp_path: Path) -> None:
     assert results[0].error
     assert results[0].error.code == "unsupported_format"
     assert len(fake.keys) == 1
-
-
-async def test_released_submit_all_returns_results_in_order(tmp_path: Path) -> None:
-    files = files_in(tmp_path, "b.jpg", "a.jpg")
-    async with serving(Fake()) as fake:
-        first = await submit_all(files, url=fake.url, preset="web")
-        repeated = await submit_all(files, url=fake.url, fields={"preset": "web"})
-        await submit_all(files[:1], url=fake.url, preset="web", again=True)
-    assert [(each.file, each.status) for each in first] == [(file, Ending.DONE) for file in files]
-    assert [each.photo_id for each in repeated] == [each.photo_id for each in first]
-    assert [each["preset"] for each in fake.fields.values()] == ["web"] * 3

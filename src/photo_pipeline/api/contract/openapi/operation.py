@@ -37,15 +37,12 @@ _TUS_RESUME_HEADERS: Final = {
     "Photo-Id": header("The photo, if the upload is finished.", PHOTO_ID, required=False),
 }
 _HEADERS_BY_CODE: Final = {
-    **{
-        error.code: {
-            "Retry-After": header(
-                f"With `{error.code}`: seconds after which to try again.",
-                error.retry_after_s,
-                required=False,
-            )
-        }
-        for error in (errors.RequestInProgressError, errors.UploadInProgressError)
+    errors.UploadInProgressError.code: {
+        "Retry-After": header(
+            f"With `{errors.UploadInProgressError.code}`: seconds after which to try again.",
+            errors.UploadInProgressError.retry_after_s,
+            required=False,
+        )
     },
     errors.WrongOffsetError.code: _TUS_RESUME_HEADERS,
     errors.StalledChunkError.code: _TUS_RESUME_HEADERS,

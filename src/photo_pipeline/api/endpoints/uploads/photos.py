@@ -75,5 +75,5 @@ API_DOCS[upload_photo] = EndpointDoc(
         "background",
     ),
     responses={202: Response("Accepted.", Accepted, {**STATUS_LOCATION, **REPLAYED_HEADER})},
-    errors=(*REFUSALS, errors.RequestInProgressError, errors.PresetNotAllowedError),
+    errors=(*REFUSALS, errors.PresetNotAllowedError),
 )

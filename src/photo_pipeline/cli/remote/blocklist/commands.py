@@ -59,7 +59,8 @@ async def add_known(
     counts = {"added": 0, "changed": 0}
     async with open_service(url, headers) as service:
         while chunk := list(islice(unsent_pictures, chunk_size)):
-            response = await _add(service, label, chunk)
+            body = {"label": label, "pictures": chunk}
+            response = await service.call("POST", "known", body=body)
             counts = {name: number + response[name] for name, number in counts.items()}
     if as_json:
         print_json(standard_output(), counts)
@@ -88,19 +89,6 @@ def _kind(hashes: Hashes) -> str:
 
 def _warn(text: str) -> None:
     print_message(standard_error(), f"warning: {text}")
-
-
-async def _add(service: Client, label: str, pictures: Sequence[Hashes]) -> Json:
-    """Add *pictures*; omit their fingerprints if the API refuses them, as release 0.4.0 does."""
-    try:
-        return await service.call("POST", "known", body={"label": label, "pictures": pictures})
-    except RefusedError as error:
-        if "fingerprint" not in error.message:
-            raise
-    warning = "the service is too old to recognize crops: add these pictures again after upgrading"
-    print_message(standard_error(), warning)
-    plain = [{name: each[name] for name in each.keys() - {"fingerprint"}} for each in pictures]
-    return await service.call("POST", "known", body={"label": label, "pictures": plain})
 
 
 async def _read_hashes(files: Sequence[Path]) -> list[Hashes]:
