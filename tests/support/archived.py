@@ -6,7 +6,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from photo_pipeline.domain.messages.bodies import OutcomeEvent, outcome_event
+from photo_pipeline.domain.messages.bodies import OutcomeEvent
 from photo_pipeline.domain.photo import Photo, Rendition, StageSlot, utc_now
 from photo_pipeline.domain.rules.changes import photo_done
 from photo_pipeline.domain.values.status import PhotoStatus, StageStatus
@@ -15,7 +15,7 @@ from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.blobs import IDENTITIES, Blobs, original_key, rendition_key
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos
-from support.pipeline import make_photo
+from support.pipeline import make_photo, outcome_event
 
 ORIGINAL = b"original"
 RENDITIONS: Mapping[str, bytes] = {"640": b"medium", "320": b"small"}

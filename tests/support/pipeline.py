@@ -6,7 +6,13 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.messages.bodies import OutcomeEvent, first_message, outcome_event
+from photo_pipeline.domain.messages.bodies import (
+    OUTCOMES,
+    OutcomeEvent,
+    _outcome,
+    first_message,
+    status_events,
+)
 from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.changes import photo_deleted, photo_done
@@ -104,6 +110,13 @@ def make_photo(
         background=background,
     )
     return photo.model_copy(update=changes)
+
+
+def outcome_event(photo: Photo) -> OutcomeEvent:
+    """Return the latest outcome of *photo*, which must have one."""
+    latest_first = reversed(status_events(photo))
+    event = next(each for each in latest_first if each.type in OUTCOMES)
+    return _outcome(photo, event)
 
 
 def make_outcome() -> OutcomeEvent:

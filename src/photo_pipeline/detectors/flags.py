@@ -51,7 +51,7 @@ def add_flags(
     if to_read is not None:
         flags += add_text(to_read, _searched(views), found, parameters)
     if flags:
-        found.facts[FLAGS] = [flag.stored().model_dump() for flag in flags]
+        found.facts[FLAGS] = [flag.model_dump() for flag in flags]
 
 
 def _without_other_views(codes: Sequence[dict[str, Any]]) -> list[dict[str, Any]]:

@@ -8,7 +8,7 @@ from typing import Any
 import aio_pika
 import pytest
 
-from photo_pipeline.domain.messages.bodies import first_message, latest_event, outcome_event
+from photo_pipeline.domain.messages.bodies import first_message, latest_event
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.rules.changes import photo_done
 from photo_pipeline.domain.values.stage import ORIGINAL
@@ -23,7 +23,7 @@ from photo_pipeline.runtime.settings import Settings, WorkSettings
 from support.fakes.executor import InlineExecutor, run_one
 from support.fakes.publisher import FakePublisher
 from support.paths import SAMPLES
-from support.pipeline import TRACE, make_photo
+from support.pipeline import TRACE, make_photo, outcome_event
 from support.waiting import until
 
 Read = Callable[[str], Awaitable[list[tuple[bytes, str | None, Mapping[str, Any]]]]]

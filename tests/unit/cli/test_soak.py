@@ -16,14 +16,13 @@ from photo_pipeline.cli.soak.plan import KINDS, FaultKind, make_plan, parse_kind
 from photo_pipeline.cli.soak.stored_files import FileDifferences, scan
 from photo_pipeline.cli.soak.synthetic_photos import synthetic_jpeg
 from photo_pipeline.cli.soak.verdict import Evidence, judge
-from photo_pipeline.domain.messages.bodies import outcome_event
 from photo_pipeline.domain.photo import Photo, Rendition, utc_now
 from photo_pipeline.domain.rules.changes import photo_done
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.storage.blobs import IDENTITIES
 from photo_pipeline.storage.local.files import FileBlobs
-from support.pipeline import make_photo
+from support.pipeline import make_photo, outcome_event
 
 DATA = b"photo"
 CHECKSUM = sha256(DATA).hexdigest()

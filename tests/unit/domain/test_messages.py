@@ -10,7 +10,6 @@ from photo_pipeline.domain.messages.bodies import (
     StatusHint,
     WorkMessage,
     first_message,
-    outcome_event,
     status_event,
     status_events,
     status_hint,
@@ -26,7 +25,7 @@ from photo_pipeline.domain.values.status import (
 )
 from photo_pipeline.domain.views.document import status_document
 from photo_pipeline.errors import MalformedMessageError
-from support.pipeline import make_photo
+from support.pipeline import make_photo, outcome_event
 
 
 def test_a_message_is_forwarded_through_every_stage() -> None:

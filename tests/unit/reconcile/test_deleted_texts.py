@@ -9,7 +9,6 @@ import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.messages.bodies import outcome_event
 from photo_pipeline.domain.messages.dead_letters.records import DeadLetterRecord
 from photo_pipeline.domain.photo import Erasure, Photo, utc_now
 from photo_pipeline.domain.rules.changes import photo_deleted, photo_done, photo_edited
@@ -21,7 +20,7 @@ from photo_pipeline.reconcile.dead_letters import DeadLetterRecorder
 from photo_pipeline.reconcile.deleted_texts import FULL_SCAN_INTERVAL, DeletedTexts
 from support.api import api_over
 from support.fakes.dead_letters import FakeDeadLetters, died, make_dead_letter
-from support.pipeline import World, make_photo
+from support.pipeline import World, make_photo, outcome_event
 from support.waiting import DEADLINE_S
 
 NOTIFY = "processed_images.notify"

@@ -249,19 +249,6 @@ class OutcomeEvent(Message):
     )
     photo: StatusDocument = Field(description="The photo's status document.")
 
-    def stored(self) -> Self:
-        """Return the form for RabbitMQ, which older subscribers can read; see ``Flag.stored``."""
-        moderation = self.photo.moderation and self.photo.moderation.stored()
-        photo = self.photo.model_copy(update={"moderation": moderation})
-        return self.model_copy(update={"photo": photo})
-
-
-def outcome_event(photo: Photo) -> OutcomeEvent:
-    """Return the latest outcome of *photo*, which must have one."""
-    latest_first = reversed(status_events(photo))
-    event = next(each for each in latest_first if each.type in OUTCOMES)
-    return _outcome(photo, event)
-
 
 def outcome_of_run(photo: Photo, run: int, public_url: PublicUrl = UNKNOWN) -> OutcomeEvent | None:
     """Return the outcome of *run*, or None if the run has not ended with one.

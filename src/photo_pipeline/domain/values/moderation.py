@@ -14,7 +14,7 @@ the entry that the photo matches, or None if it matches no entry.
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from enum import StrEnum
-from typing import Any, Final, Literal, Self
+from typing import Any, Final, Literal
 
 from pydantic import BaseModel, Field, model_validator
 
@@ -54,8 +54,8 @@ _KNOWN: Final = "known picture: "  # the reason for a blocklisted photo, before 
 _SIMILAR: Final = "similar to known picture: "
 _WAS_KNOWN: Final = "held as a known picture in an earlier run"
 _LOST_GATE: Final = "moved to a preset without a gate before detection had passed it"
-# The prefix of a stored text flag's name, by the value of `Flag.checked`. These names cannot be
-# confused with those of real rules, which never contain a colon.
+# The prefix of a text flag that is stored as a rule, by the value of `Flag.checked`. These names
+# cannot be confused with those of real rules, which never contain a colon.
 _TEXT_PREFIXES: Final = {True: "text: ", False: "text not checked: "}
 _DETECTORS: Final[Mapping[str, ReportName]] = {"rule": "rules", "code": "codes", "text": "text"}
 """The detector that raises each kind of flag."""
@@ -80,20 +80,10 @@ class Flag(BaseModel, frozen=True, extra="ignore"):
     )
     checked: bool = Field(default=True, description="False if detection could not check for it.")
 
-    def stored(self) -> Self:
-        """Return the form for facts and RabbitMQ, in which a text flag is a rule that is met.
-
-        Subscribers of release 0.4.0 refuse an event with another kind of flag. Validation converts
-        the flag back.
-        """
-        if self.kind != "text":
-            return self
-        name = _TEXT_PREFIXES[self.checked] + self.name
-        return self.model_copy(update={"kind": "rule", "name": name, "checked": True})
-
     @model_validator(mode="before")
     @classmethod
     def _from_stored(cls, given: Any) -> Any:
+        """Read a text flag that facts or queued events have as a rule with a prefixed name."""
         name = str(given.get("name")) if isinstance(given, Mapping) else ""
         for checked, prefix in _TEXT_PREFIXES.items():
             if name.startswith(prefix):
@@ -152,10 +142,6 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
         """Whether the photo may be served."""
         return self.verdict in RELEASED
 
-    def stored(self) -> Self:
-        """Return the form for RabbitMQ; see ``Flag.stored``."""
-        return self.model_copy(update={"flags": tuple(flag.stored() for flag in self.flags)})
-
 
 def only_lacks_check(moderation: Moderation | None) -> bool:
     """Return whether the photo is held only because a check could not run."""
@@ -163,8 +149,8 @@ def only_lacks_check(moderation: Moderation | None) -> bool:
         return False
     if moderation.incomplete:
         return True
-    # Releases up to 0.5.0 have only the reason. Trust it only if the unsafe score is missing,
-    # because they let an unchecked rule or text replace the reason of an earlier hold.
+    # Stored verdicts may have only the reason. Trust it only if the unsafe score is missing,
+    # because an unchecked rule or text may have replaced the reason of an earlier hold.
     lacks_score = (moderation.reason or "").startswith(_NOT_RUN)
     has_finding = any(flag.checked for flag in moderation.flags) or mentioned_label(moderation)
     return lacks_score and not has_finding and moderation.gate is not Gate.OFF
@@ -428,7 +414,7 @@ def blocklist_label_of(moderation: Moderation | None) -> str | None:
         return None
     is_doubtful = moderation.verdict is Verdict.REVIEW
     label = moderation.blocklist_label
-    if label is None:  # releases up to 0.4.0 do not store the field, and drop it from a verdict
+    if label is None:  # stored verdicts may have the label only in their reason
         prefix = _SIMILAR if is_doubtful else _KNOWN
         if not moderation.reason or not moderation.reason.startswith(prefix):
             return None

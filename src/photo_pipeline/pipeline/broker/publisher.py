@@ -119,7 +119,7 @@ class Publisher:
     async def offer_outcome(self, event: OutcomeEvent, *, trace: Trace) -> None:
         """Publish *event* to every subscriber; raise EventRefusedError if one refuses it."""
         message = as_message(
-            event.stored().encode(),
+            event.encode(),
             message_id=event.event_id,
             photo_id=event.photo_id,
             headers=trace.headers(),

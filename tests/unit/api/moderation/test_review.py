@@ -12,7 +12,6 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.streaming.change_feed import ChangeFeed
 from photo_pipeline.api.streaming.hints import HintRouter
 from photo_pipeline.api.streaming.one_photo import stream_photo
-from photo_pipeline.domain.messages.bodies import outcome_event
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.removal.blocklist import listed_picture
@@ -29,7 +28,7 @@ from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 from support.api import Client
 from support.fakes.dead_letters import FakeDeadLetters, make_dead_letter
 from support.fakes.faults import FaultInjector, Meanwhile
-from support.pipeline import WAYS, Tiny, World, make_photo, tiny_stage
+from support.pipeline import WAYS, Tiny, World, make_photo, outcome_event, tiny_stage
 from support.waiting import DEADLINE_S
 
 HASH = "9c3a5f1e07d2b648"

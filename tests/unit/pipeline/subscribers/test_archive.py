@@ -8,7 +8,7 @@ import pytest
 import structlog
 from prometheus_client import generate_latest
 
-from photo_pipeline.domain.messages.bodies import deletion_event, outcome_event
+from photo_pipeline.domain.messages.bodies import deletion_event
 from photo_pipeline.domain.photo import PhotoError, Report, StageError, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.changes import photo_deleted, photo_failed
@@ -27,6 +27,7 @@ from photo_pipeline.storage.blobs import rendition_key
 from support.archived import ORIGINAL, RENDITIONS, Service, folder
 from support.fakes.blobs import FakeBlobs, FakeUpload
 from support.fakes.faults import FaultInjector, ProcessKilled
+from support.pipeline import outcome_event
 from support.subscribers import make_tools
 
 

@@ -160,12 +160,23 @@ def test_watermark_text_is_checked_as_it_is_drawn(typed: str) -> None:
     assert _check(_read(), watermark_texts=["Ada", typed]) == ([FOUND], [])
 
 
-def test_text_flags_give_review_and_never_block() -> None:
+@pytest.mark.parametrize(
+    "stored",
+    [
+        [{"kind": "text", "name": "phone"}, {"kind": "text", "name": "url", "checked": False}],
+        [
+            {"kind": "rule", "name": "text: phone"},
+            {"kind": "rule", "name": "text not checked: url"},
+        ],
+    ],
+    ids=["as texts", "as rules"],
+)
+def test_text_flags_give_review_and_never_block(stored: list[dict[str, object]]) -> None:
     flags = (FOUND, Flag(kind="text", name="url", checked=False))
     facts = {
         "detectors": {"unsafe": {"status": "run"}, "text": {"status": "run"}},
         "unsafe": {"score": 0, "band": "ok"},
-        "flags": [flag.stored().model_dump() for flag in flags],
+        "flags": stored,
     }
     result = judged(Moderation(gate=Gate.BLOCK), facts, utc_now())
     assert (result.verdict, result.flags) == ("review", flags)
