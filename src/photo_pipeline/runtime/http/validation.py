@@ -30,9 +30,7 @@ _CACHE_BUSTERS: Final = frozenset({"_", "_dc", "_t", "cb", "nocache", "rand", "r
 """Parameters that programs and libraries such as jQuery add, to bypass caches."""
 
 _COMPARISON: Final = re.compile(r"[<>]|![\s=]*$")
-"""A query has no operators: ``rating>=4`` is the parameter ``rating>`` with the value 4."""
-_EXACT_NAMES: Final = frozenset({"rating", "keyword", "filename"})
-"""These parameters refuse a comparison, which the lenient spelling of names would drop."""
+"""A query has no operators: ``metadata.stars>=4`` would select the value 4 of ``stars>``."""
 
 PRIVATE: Final = "private"
 _PRIVATE_NAME: Final = re.compile(r"private(?:\[[0-9]*\])?", re.IGNORECASE)
@@ -80,8 +78,6 @@ def parse_query(
             wildcard_values[key].append(key_value)
             continue
         name = find_parameter(raw_name, fields)
-        if name in _EXACT_NAMES:
-            _refuse_comparison(raw_name)
         if name is not None:
             values[name].append(value)
             continue

@@ -110,6 +110,10 @@ SPELLINGS: Final = {
 }
 """Alternative spellings of known words, mostly American spellings and file extensions."""
 
+_WORD_SEPARATOR: Final = re.compile(r"(?<=[^\W_])[\W_]+(?=[^\W_])")  # between letters or digits
+_NEUTRAL_MARKS: Final = " _.,;:?*/()[]{}" + "".join(_QUOTES)
+"""These do not change the meaning of a word that they surround, as in ``.tif`` or ``"info",``."""
+
 _EXPECTED_TIME: Final = (
     "must be a day or a time, such as 2026-12-24 or 2026-12-24T18:30+01:00 (without a zone: UTC)"
 )
@@ -340,8 +344,12 @@ def parse_colour(text: str) -> str:
 
 
 def _folded(text: str) -> str:
-    """Normalize letter case, full-width letters and SPELLINGS, and drop all punctuation."""
-    parts = re.split(r"[\W_]+", unicodedata.normalize("NFKC", clean(text)).casefold())
+    """Normalize letter case, full-width letters and SPELLINGS, and drop separators.
+
+    Any sign before or after the word stays, because ``!lease`` and ``-lease`` do not mean lease.
+    """
+    text = unicodedata.normalize("NFKC", clean(text)).casefold()
+    parts = _WORD_SEPARATOR.split(text.strip(_NEUTRAL_MARKS))
     return "".join(SPELLINGS.get(part, part) for part in parts)
 
 

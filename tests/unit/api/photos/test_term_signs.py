@@ -1,4 +1,4 @@
-"""A job refuses a term whose sign would be ignored, because it would select the opposite."""
+"""A sign in a term is never dropped, because the term would then select the opposite."""
 
 import asyncio
 from typing import Any
@@ -13,7 +13,7 @@ from support.pipeline import World, make_photo
 
 pytestmark = pytest.mark.mongodb
 
-NEGATIONS = [
+UNKNOWN_PRESETS = [
     *({"preset": sign + "default"} for sign in ("-", "!", "!=", "<>", "\u2013", "\uff01")),
     {"preset": "^default"},
     {"preset": "~default"},
@@ -21,6 +21,8 @@ NEGATIONS = [
     {"preset": "web; !default"},
     {"preset": ["web", '"-default"']},
     {"Preset[0]": "\u200b-default"},
+]
+REFUSED = [
     {"status": "-done"},
     {"stage": "!first"},
     {"colour": "-red"},
@@ -40,6 +42,10 @@ NEGATIONS = [
     {"metadata.state!": "sold"},
     {"taken_to>": "2020"},
     {"from<": "2020-01-01"},
+    {"from>": "2020-01-01"},
+    {"faces>": 2},  # the command's faces>=2
+]
+NEGATED_WORDS = [
     {"q": "!dog"},
     {"q": 'regatta !"red boat"'},
     {"q": ["regatta", "cat,(!dog)"]},
@@ -59,19 +65,28 @@ async def start(client: Client, action: str, terms: dict[str, Any]) -> tuple[int
         return response.status, await response.json()
 
 
-async def test_negation_is_refused(client: Client) -> None:
-    for terms in NEGATIONS:
-        status, problem = await start(client, "delete", terms)
+async def test_negation_or_comparison_is_refused(client: Client) -> None:
+    for terms in REFUSED + NEGATED_WORDS:
+        status, _ = await start(client, "delete", terms)
         assert status == 400, terms
-        assert "exclude" in problem["detail"], terms
     assert (await (await client.get("/jobs")).json())["items"] == []
+
+
+async def test_preset_with_a_sign_selects_no_photo(client: Client) -> None:
+    for terms in UNKNOWN_PRESETS:
+        status, job = await start(client, "delete", terms)
+        assert (status, job["total"]) == (202, 0), terms
 
 
 async def test_every_action_refuses_a_negation(client: Client) -> None:
     for action in ("reprocess", "hide", "unhide", "restore", "empty_trash", "read_metadata"):
-        status, problem = await start(client, action, {"preset": "!default"})
-        assert status == 400, action
-        assert "photos: preset: cannot exclude, as in '!default'" in problem["detail"]
+        for terms, reason in (
+            ({"owner!": "sam"}, "owner!: is unknown"),
+            ({"q": "!dog"}, "q: '!dog'"),
+        ):
+            status, problem = await start(client, action, terms)
+            assert status == 400, action
+            assert f"photos: {reason}" in problem["detail"]
 
 
 async def test_no_term_drops_the_sign_of_its_value(client: Client) -> None:
@@ -93,8 +108,6 @@ async def test_no_term_drops_the_sign_of_its_value(client: Client) -> None:
 async def test_other_dashes_and_marks_keep_their_meaning(client: Client) -> None:
     for terms in (
         {"owner": "-sam"},
-        {"from>": "2020-01-01", "to": {"<=": "2999-01-01"}},
-        {"preset": "^default$"},
         {"metadata": {"!state": "-1"}},
         {"preset": "De-Fault,print-proof"},
         {"Alt-Text[]": "missing"},
@@ -105,21 +118,20 @@ async def test_other_dashes_and_marks_keep_their_meaning(client: Client) -> None
         assert (status, job.get("total")) == (202, 1), terms
 
 
-async def test_comparison_that_includes_its_value_is_accepted(client: Client) -> None:
-    for terms in ({"faces>": 2}, {"faces": {"<=": 2}}):  # the first is the command's faces>=2
-        status, _ = await start(client, "hide", terms)
-        assert status == 202, terms
+async def test_lists_and_downloads_drop_no_sign(client: Client) -> None:
+    page = await (await client.get("/photos?preset=!default")).json()
+    assert page["items"] == []
+    for query in ("status!=done", "status=-done", "faces>=2"):
+        assert (await client.get(f"/photos?{query}")).status == 400, query
+    download = await client.post("/downloads", json={"photos": {"status!": "done"}})
+    assert download.status == 400
 
 
-async def test_lists_and_downloads_keep_their_lenient_spelling(client: Client) -> None:
-    terms = {"preset": "!default", "status!": "done", "q": "!dog"}
-    page = await (await client.get("/photos", params=terms)).json()
-    download = await (await client.post("/downloads", json={"photos": terms})).json()
-    assert (len(page["items"]), download["photos"]) == (1, 1)
-
-
-@pytest.mark.parametrize("term", ["--preset=!default", "preset!=default"])
-async def test_command_names_the_option(client: Client, term: str) -> None:
+@pytest.mark.parametrize(
+    ("term", "message"),
+    [("--status=!done", "^--status.*: must be one of"), ("preset!=default", "preset!: is unknown")],
+)
+async def test_command_names_the_term(client: Client, term: str, message: str) -> None:
     url = str(client.make_url(""))
-    with pytest.raises(SettingsError, match=r"^--preset: cannot exclude"):
+    with pytest.raises(SettingsError, match=message):
         await asyncio.to_thread(run_job, "reprocess", [term, "owner=nobody"], url=url, to="default")

@@ -135,10 +135,19 @@ def test_invalid_size_error_has_an_example(text: str) -> None:
         ("lower right", "bottom-right"),
         ("\uff27\uff32\uff25\uff39", "grey"),  # full-width letters
         ("grey.", "grey"),
+        ("*.jpg", "jpeg"),
+        ('"grey",', "grey"),
+        ("[bottom \u2013 right]", "bottom-right"),
     ],
 )
 def test_alternative_spellings_are_accepted(text: str, word: str) -> None:
     assert parse_word(text, ("bottom-right", "centre", "jpeg", "grey")) == word
+
+
+@pytest.mark.parametrize("text", ["!grey", "-grey", "'~grey'", "(\u2260 grey)", "grey!", "grey>"])
+def test_word_with_a_sign_is_unknown(text: str) -> None:
+    with pytest.raises(ValueError, match=r"did you mean grey\?"):
+        parse_word(text, ("grey", "white"))
 
 
 def test_the_exact_word_is_preferred() -> None:
