@@ -11,6 +11,8 @@ function queues(checks, waiting) {
   return {
     stages: ["resize", "detect"].map((stage) => ({ stage, ...row(stage) })),
     subscribers: [{ subscriber: "archive", ...row("archive") }],
+    background: { photos: 0, oldest_s: null },
+    missing_roles: [],
     purges: { owed: 0 },
     failed_checks: checks.map((check) => ({ check, reason: "why", processes: ["host-1"] })),
   };

@@ -88,7 +88,8 @@ class PageService:
         app = partial_app(picture_links=None)
         app.add_routes(routes([web_ui.get_page, web_ui.get_page_file]))
         app.router.add_get("/session", self._respond_with({"name": None, "scopes": SCOPES}))
-        app.router.add_get("/presets", self._respond_with({"presets": []}))
+        presets = {"presets": [], "max_upload_bytes": 100_000_000, "aspect_ratios": []}
+        app.router.add_get("/presets", self._respond_with(presets))
         app.router.add_get(
             "/counts", self._respond_with({"photos": None, "review": 1, "dead_letters": 0})
         )

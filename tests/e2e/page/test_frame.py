@@ -105,7 +105,7 @@ async def test_single_keys_can_be_switched_off(service: PageService, page: Page)
 
 
 async def test_title_shows_the_number_of_failures(service: PageService, page: Page) -> None:
-    counts = {"photos": None, "review": 0, "dead_letters": 7}
+    counts = {"photos": None, "review": 0, "dead_letters": 9, "needs_operator": 7}
     await page.route("**/counts", lambda route: route.fulfill(json=counts))
     await page.goto(service.url)
     await expect(page).to_have_title("(7) Photos · Photo Pipeline")

@@ -396,7 +396,8 @@ async def test_old_photo_has_neighbours_and_deletion_shows_the_next(
 async def test_photo_is_reprocessed_with_another_preset(open_photo: Open) -> None:
     async with gallery(1) as service:
         page = await open_photo(service, 0)
-        body = {"presets": [{"name": "default", "stages": {}}, {"name": "web", "stages": {}}]}
+        presets = [{"name": "default", "stages": {}}, {"name": "web", "stages": {}}]
+        body = {"presets": presets, "max_upload_bytes": 100_000_000, "aspect_ratios": []}
         await page.route("**/presets", lambda route: route.fulfill(json=body))
         sent = []
 

@@ -163,10 +163,10 @@ async def test_a_file_beyond_the_limit_is_named_and_not_sent(
     await expect(page.get_by_text("galaxies.webp: the file exceeds a proxy")).to_be_visible()
 
 
-async def test_upload_works_with_an_api_that_reports_no_limit(
+async def test_upload_works_if_the_limit_cannot_be_read(
     shared_api: RoleProcess, page: Page
 ) -> None:
-    await page.route("**/presets", lambda route: route.fulfill(json={"presets": []}))
+    await page.route("**/presets", lambda route: route.fulfill(status=500, json={}))
     await page.goto(shared_api.url)
     await _choose(page, FIVE[:1])
     await _expect_ready(page, 1)

@@ -8,16 +8,16 @@ const POLL_INTERVAL_MS = 30_000;
 const SOON_MS = 1000; // after a change
 
 /** @type {Api.Counts} */
-let known = { photos: null, review: null, dead_letters: null, needs_operator: null };
+let known = { photos: null, review: null, dead_letters: null, needs_operator: null, many_damaged: null };
 
 /** The latest numbers; null for what the caller may not see. */
 export const counts = () => known;
 
 /**
- * The dead letters that need an operator. An older API may respond during an upgrade.
+ * The dead letters that need an operator.
  * @param {Api.Counts} some
  */
-export const alarmCount = (some) => some.needs_operator ?? some.dead_letters ?? 0;
+export const alarmCount = (some) => some.needs_operator ?? 0;
 
 const listeners = new Set();
 export function onCounts(listener) {

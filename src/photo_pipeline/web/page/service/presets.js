@@ -2,12 +2,11 @@
 
 import { fetchJson } from "./api.js";
 
-/** @type {Partial<Api.PresetsDocument>} */
-let known = { presets: [] };
+/** @type {Partial<Api.PresetsDocument>} These values apply until the API has responded. */
+let known = { presets: [], max_upload_bytes: Infinity, aspect_ratios: [] };
 export const presets = () => known.presets;
-// During an upgrade, an API of 0.1.0 may respond, which does not report the limit.
-export const maxUploadBytes = () => known.max_upload_bytes ?? Infinity;
-export const aspectRatios = () => known.aspect_ratios ?? [];
+export const maxUploadBytes = () => known.max_upload_bytes;
+export const aspectRatios = () => known.aspect_ratios;
 export async function readPresets() {
   known = await fetchJson("/presets");
 }

@@ -32,7 +32,7 @@ const CHECKS = [
 const sum = (some, value) => some.reduce((total, one) => total + value(one), 0);
 const roleOf = (queue) => queue.stage ?? queue.subscriber;
 const names = (queues) => ({ stages: listed(queues.map(roleOf).map(stageName)), n: queues.length });
-const failureOf = (queues, name) => queues.failed_checks?.find(({ check }) => check === name);
+const failureOf = (queues, name) => queues.failed_checks.find(({ check }) => check === name);
 
 /** The failed checks that are worth showing, each with a `sentence` for the headline. */
 function failures(queues) {
@@ -43,7 +43,7 @@ function failures(queues) {
   }));
   // Every consumer fails without the storage or RabbitMQ, and pauses on a full disk.
   if (["storage", "uploads", "rabbitmq"].some((name) => failureOf(queues, name))) return shown;
-  for (const failure of queues.failed_checks ?? []) {
+  for (const failure of queues.failed_checks) {
     if (failure.check === "subscribers") continue; // the counts of the queues are more recent
     if (CHECKS.some(({ check }) => check === failure.check)) continue;
     shown.push({ ...failure, sentence: otherSentence(failure.check, queues.stages) });
@@ -70,18 +70,14 @@ const withoutProcess = (rows, queues) => rows.filter((row) => isStopped(row) && 
 const withoutWorker = (queues) =>
   queues.stages.filter(({ stage, consumers, paused }) => !consumers && !paused && !isWaiting(stage, queues));
 
-const missingRoles = (queues) => queues.missing_roles ?? []; // an older API may respond during an upgrade
-
-const background = (queues) => queues.background ?? { photos: 0, oldest_s: null }; // likewise
-
 const countWaiting = (queues) =>
-  sum(queues.stages, ({ ready, retrying }) => ready + retrying) + background(queues).photos;
+  sum(queues.stages, ({ ready, retrying }) => ready + retrying) + queues.background.photos;
 
 /** The roles that an operator should start. */
 export const rolesToStart = (queues) => [
   ...withoutWorker(queues).map(roleOf),
   ...withoutProcess(queues.subscribers, queues).map(roleOf),
-  ...missingRoles(queues),
+  ...queues.missing_roles,
 ];
 
 /** One line for each failed check, with its reason and the processes that report it. */
@@ -127,7 +123,7 @@ export function headline(queues, failed) {
     ...new Set(failures(queues).map(({ sentence }) => sentence)),
     delayed,
     missing.length > 0 && t("operations.noSubscriber", names(missing)),
-    ...missingRoles(queues).map((role) => t("operations.noRole", { role })),
+    ...queues.missing_roles.map((role) => t("operations.noRole", { role })),
     failed.manyDamaged && t("operations.manyDamaged"),
   ].filter(Boolean);
   if (delayed) return [...urgent, deadLetters(failed), retries(stages)].filter(Boolean).join(" ");
@@ -150,7 +146,7 @@ export function waiting(queues) {
   if (arePurgesLate(queues.purges)) return null;
   const n = countWaiting(queues);
   if (!n) return t("operations.noneWaits");
-  const unqueued = background(queues);
+  const unqueued = queues.background;
   const oldest = Math.max(...[...queues.stages, unqueued].map((each) => each.oldest_s ?? 0));
   const since = oldest ? t("operations.oldestWaits", { time: duration(oldest * 1000) }) : "";
   const total = t("operations.waits", { n, oldest: since });

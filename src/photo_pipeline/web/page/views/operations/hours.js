@@ -8,7 +8,7 @@ import { now } from "../../service/clock.js";
 
 const LABELLED = 6; // every sixth hour
 
-/** The hours, or null from an API that does not count them (yet). */
+/** The hours, or null if the API cannot count them, such as while MongoDB builds their index. */
 export async function readHours() {
   const hours = await fetchJson("/hours").catch(() => null);
   return hours?.latest ? hours : null;

@@ -21,7 +21,7 @@ export async function readWaiting(cause, cursor = null, limit = PAGE) {
     begun,
     items: undecided(page.items, begun),
     next: page.next_cursor,
-    reasons: page.reject_reasons ?? [], // an API of an earlier release may respond during an upgrade
+    reasons: page.reject_reasons,
   };
 }
 

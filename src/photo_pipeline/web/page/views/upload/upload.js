@@ -57,7 +57,8 @@ export function UploadView({ id }) {
 
   async function read() {
     const [found] = await Promise.all([
-      fetchJson(`/batches?${new URLSearchParams({ id })}`).catch(() => ({ items: [] })), // an earlier release
+      // A key that only uploads may not list batches.
+      fetchJson(`/batches?${new URLSearchParams({ id })}`).catch(() => ({ items: [] })),
       batch.read(),
     ]);
     setBy(found.items[0]?.by ?? []);
