@@ -104,12 +104,7 @@ async def test_only_failures_that_need_an_operator_raise_an_alarm(page: Page) ->
 
         for number in range(20):
             await service.fail(f"{number}.jpg")
-
-        async def warns_of_many() -> bool:
-            await page.reload()  # the hours are read only twice a minute
-            return "Over a fifth" in await headline.inner_text()
-
-        await until(warns_of_many)
+        await expect(headline).to_contain_text("Over a fifth", timeout=DEADLINE_MS)
 
 
 async def test_photo_says_that_the_nsfw_check_has_not_run(

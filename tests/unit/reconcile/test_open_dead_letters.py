@@ -4,6 +4,7 @@ import asyncio
 import json
 from dataclasses import replace
 from datetime import timedelta
+from typing import Any
 from unittest.mock import AsyncMock
 
 import pytest
@@ -41,6 +42,15 @@ from support.servers.shared_database import separate_database
 NOTIFY = "processed_images.notify"
 
 
+async def _read_counts(world: World, store: MongoDeadLetters) -> Any:
+    app = api_over(world)
+    services = app[SERVICES]
+    stores = replace(services.all_stores, dead_letters=store)
+    app[SERVICES] = replace(services, all_stores=stores)
+    async with TestClient(TestServer(app)) as client:
+        return await (await client.get("/counts")).json()
+
+
 async def _measure(task: OpenDeadLetters, metrics: Metrics, key: str) -> float | None:
     await task(asyncio.Event())
     return metrics.registry.get_sample_value("photo_open_dead_letters", {"queue": f"{key}.dead"})
@@ -69,12 +79,7 @@ async def test_gauge_check_and_counts_agree(
                 await store.erase([photo.id], utc_now())
             task = OpenDeadLetters(store, Names(), [stage], world.metrics)
             gauge = await _measure(task, world.metrics, stage)
-            app = api_over(world)
-            services = app[SERVICES]
-            stores = replace(services.all_stores, dead_letters=store)
-            app[SERVICES] = replace(services, all_stores=stores)
-            async with TestClient(TestServer(app)) as client:
-                counts = await (await client.get("/counts")).json()
+            counts = await _read_counts(world, store)
         own = {"MongoDB": ok(""), "RabbitMQ": failed("not asked", "")}
         findings = await running_findings(read_settings({"PHOTO_MONGO_URL": url}), own)
 
@@ -135,9 +140,6 @@ def test_web_ui_and_alert_know_the_same_damaged_uploads() -> None:
     assert alerts.count("code=~") == alerts.count(f'code=~"{"|".join(DAMAGED_UPLOAD_CODES)}"') > 0
     assert f"[1h])) > {MAX_DAMAGED_PER_HOUR}\n" in alerts
     assert f"> {MAX_DAMAGED_SHARE} * (sum(increase(photo_uploads_total" in alerts
-    script = (ROOT / "src/photo_pipeline/web/page/views/operations/failures.js").read_text()
-    assert f"MAX_DAMAGED_PER_HOUR = {MAX_DAMAGED_PER_HOUR};" in script
-    assert f"MAX_DAMAGED_SHARE = {MAX_DAMAGED_SHARE};" in script
 
 
 def test_manual_has_the_fingerprint_of_damaged_uploads() -> None:
@@ -150,10 +152,11 @@ def test_manual_has_the_fingerprint_of_damaged_uploads() -> None:
     ("damaged", "done", "age_min", "warns"),
     [(21, 83, 1, True), (20, 0, 1, False), (21, 84, 1, False), (21, 0, 61, False)],
 )
-async def test_check_warns_of_many_damaged_uploads(
+async def test_check_and_counts_report_many_damaged_uploads(
     damaged: int, done: int, age_min: int, *, warns: bool
 ) -> None:
-    database = World(mongodb=True).photos.database
+    world = World(mongodb=True)
+    database = world.photos.database
     photos, at = MongoPhotos(database), utc_now() - timedelta(minutes=age_min)
     await photos.ensure_indexes()
     for status in [PhotoStatus.FAILED] * damaged + [PhotoStatus.DONE] * done:
@@ -162,3 +165,4 @@ async def test_check_warns_of_many_damaged_uploads(
             record = make_dead_letter(photo, headers=died("unreadable_image"), at=at)
             await MongoDeadLetters(database).file(record)
     assert list(await dead_letter_findings(database)) == ["running: damaged uploads"] * warns
+    assert (await _read_counts(world, MongoDeadLetters(database)))["many_damaged"] is warns

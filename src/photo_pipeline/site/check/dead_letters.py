@@ -1,17 +1,11 @@
 """Warn of the dead letters that need an operator."""
 
 from collections import Counter
-from datetime import timedelta
 
-from photo_pipeline.domain.messages.dead_letters.attention import (
-    DAMAGED_UPLOAD_CODES,
-    are_many_damaged,
-)
-from photo_pipeline.domain.messages.dead_letters.records import CaseState
-from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.runtime.finding import Finding, warning
+from photo_pipeline.storage.damaged_uploads import count_damaged_uploads
 from photo_pipeline.storage.mongo.client import Database
-from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection, MongoDeadLetters
+from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 
@@ -36,17 +30,10 @@ async def _check_open_dead_letters(database: Database) -> Finding | None:
 
 
 async def _check_damaged_uploads(database: Database) -> Finding | None:
-    now = utc_now()
-    hour_ago = now - timedelta(hours=1)
-    recent = DeadLetterSelection(state=CaseState.OPEN, filed_since=hour_ago)
-    groups = await MongoDeadLetters(database).groups(recent)
-    damaged = sum(each.count for each in groups if each.latest.error.code in DAMAGED_UPLOAD_CODES)
-    if not damaged:
-        return None
-    ended = await MongoPhotos(database).counts.ended(hour_ago, now)
-    if ended is None or not are_many_damaged(damaged, ended.done + ended.failed):
+    damaged = await count_damaged_uploads(MongoDeadLetters(database), MongoPhotos(database).counts)
+    if not damaged.are_many:
         return None
     return warning(
-        f"{damaged:,} photos of the last hour cannot be read, which is over a fifth",
+        f"{damaged.count:,} photos of the last hour cannot be read, which is over a fifth",
         "see photo-pipeline dead list; if the files open elsewhere, fix the cause and replay them",
     )

@@ -44,7 +44,7 @@ HIDDEN = {
     "Replacement": "run",
     "PhotoEdit": "cover",
     "BatchDocument": "by",
-    "Counts": "review dead_letters needs_operator",
+    "Counts": "review dead_letters needs_operator many_damaged",
     "CallerDocument": "notice view",
 }
 """Add a new field here, or to ``FIELDS`` if end users may see it."""

@@ -18,10 +18,10 @@ PHOTOS = {"queued": 2, "processing": 0, "done": 0, "failed": 0}
 @pytest.mark.parametrize(
     ("scopes", "expected"),
     [
-        ([Scope.READ], (PHOTOS, None, None, None)),
-        ([Scope.REVIEW], (None, 0, None, None)),
-        ([Scope.OPERATE], (None, None, 1, 1)),
-        ([*Scope], (PHOTOS, 0, 1, 1)),
+        ([Scope.READ], (PHOTOS, None, None, None, None)),
+        ([Scope.REVIEW], (None, 0, None, None, None)),
+        ([Scope.OPERATE], (None, None, 1, 1, False)),
+        ([*Scope], (PHOTOS, 0, 1, 1, False)),
         ([Scope.UPLOAD], None),
     ],
 )

@@ -18,9 +18,14 @@ from photo_pipeline.api.contract.parts import NO_STORE, OPERATION, optional_flag
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.services.recent import MIN_TTL_S
+from photo_pipeline.domain.messages.dead_letters.attention import (
+    MAX_DAMAGED_PER_HOUR,
+    MAX_DAMAGED_SHARE,
+)
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.storage.damaged_uploads import count_damaged_uploads
 from photo_pipeline.storage.estimates import EXACT_UP_TO, any_estimated
 
 _MAY_SEE_A_COUNT: Final = Rule(frozenset({Scope.READ, Scope.REVIEW, Scope.OPERATE}))
@@ -48,6 +53,11 @@ class Counts(BaseModel):
         description="The open dead letters that need an operator. Those of damaged uploads and "
         "deleted photos do not."
     )
+    many_damaged: bool | None = Field(
+        description=f"Whether over {MAX_DAMAGED_PER_HOUR} damaged uploads make up over "
+        f"{MAX_DAMAGED_SHARE:.0%} of the last hour's photos. The cause may then be a client, a "
+        "proxy or the service."
+    )
     estimated: bool = optional_flag(
         f"Counts above {EXACT_UP_TO:,} are then estimates, and the count of dead letters is a "
         "lower bound."
@@ -64,11 +74,13 @@ async def get_counts(request: web.Request) -> web.Response:
     review = counted.review if Scope.REVIEW in scopes else None
     dead_letters = counted.dead_letters if Scope.OPERATE in scopes else None
     needs_operator = counted.needs_operator if Scope.OPERATE in scopes else None
+    many_damaged = counted.many_damaged if Scope.OPERATE in scopes else None
     visible = Counts(
         photos=PhotoCounts.model_validate(photos) if photos else None,
         review=review,
         dead_letters=dead_letters,
         needs_operator=needs_operator,
+        many_damaged=many_damaged,
         estimated=any_estimated([*photos.values(), review, dead_letters]),
     )
     return json_response(visible)
@@ -80,6 +92,7 @@ class _AllCounts:
     review: int | None = None
     dead_letters: int | None = None
     needs_operator: int | None = None
+    many_damaged: bool | None = None
 
 
 async def _count(services: Services) -> _AllCounts:
@@ -88,13 +101,14 @@ async def _count(services: Services) -> _AllCounts:
         return _AllCounts(photos)
     counts = services.all_stores.photos.counts
     records = services.stores.dead_letters
-    photos, review, dead_letters, needs_operator = await asyncio.gather(
+    photos, review, dead_letters, needs_operator, damaged = await asyncio.gather(
         counts.by_status(),
         counts.under_review(),
         records.count_open(),
         records.count_needing_operator(),
+        count_damaged_uploads(records, counts),
     )
-    return _AllCounts(photos, review, dead_letters, needs_operator.total())
+    return _AllCounts(photos, review, dead_letters, needs_operator.total(), damaged.are_many)
 
 
 class Hour(BaseModel):

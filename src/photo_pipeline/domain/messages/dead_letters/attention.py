@@ -16,7 +16,7 @@ DAMAGED_UPLOAD_CODES: Final = (UnreadableImageError.code, TooManyPixelsError.cod
 MAX_DAMAGED_PER_HOUR: Final = 20
 MAX_DAMAGED_SHARE: Final = 0.2
 """Above both limits, the cause may be a client, a proxy or a decoder. The alert
-``PhotoManyDamaged`` and the web UI have the same limits."""
+``PhotoManyDamaged`` repeats the limits, because Prometheus evaluates it."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -8,11 +8,10 @@ import { fetchJson } from "../../service/api.js";
 import { alarmCount, counts, recount } from "../../service/counts.js";
 import { Cause } from "./cause.js";
 
-// As in domain/messages/dead_letters/attention.py.
-const MAX_DAMAGED_PER_HOUR = 20;
-const MAX_DAMAGED_SHARE = 0.2;
-
-/** Read the groups of open dead letters as `causes`, and as `alarms` how many dead letters need an operator. */
+/**
+ * Read the groups of open dead letters as `causes`, as `alarms` how many dead letters need an operator, and as
+ * `manyDamaged` whether so many uploads are damaged that the fault may be in the service.
+ */
 export async function readFailures() {
   const [{ groups }, latest] = await Promise.all([fetchJson("/dead?limit=1"), fetchJson("/counts")]);
   if (alarmCount(latest) !== alarmCount(counts())) recount(0); // so that the badge agrees
@@ -23,17 +22,7 @@ export async function readFailures() {
   causes.sort((a, b) => b.isAlarm - a.isAlarm || b.count - a.count);
   // The API caches the counts, so they may still include what has just been discarded.
   const listed = causes.reduce((total, cause) => total + (cause.isAlarm ? cause.count : 0), 0);
-  return { causes, alarms: Math.min(alarmCount(latest), listed) };
-}
-
-/** Whether so many photos of the *latest* hour are damaged uploads that the fault may be in the service. */
-export function areManyDamaged(causes, latest) {
-  const recent = causes.filter((cause) => Date.parse(cause.last_died_at) >= Date.parse(latest.at));
-  const total = (some) => some.reduce((sum, cause) => sum + cause.count, 0);
-  // A cause also counts its older dead letters, so the hour's other failed photos give a second upper bound.
-  const others = total(recent.filter((cause) => !cause.isDamaged && !isEvent(cause)));
-  const damaged = Math.min(total(recent.filter((cause) => cause.isDamaged)), latest.failed - others);
-  return damaged > MAX_DAMAGED_PER_HOUR && damaged > MAX_DAMAGED_SHARE * (latest.done + latest.failed);
+  return { causes, alarms: Math.min(alarmCount(latest), listed), manyDamaged: latest.many_damaged };
 }
 
 /** Subscribers get events, and may fail although the photo itself is fine. */

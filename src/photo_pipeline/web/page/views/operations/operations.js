@@ -9,7 +9,7 @@ import { useTitle } from "../../parts/title.js";
 import { duration } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { now } from "../../service/clock.js";
-import { areManyDamaged, Failures, isEvent, readFailures } from "./failures.js";
+import { Failures, isEvent, readFailures } from "./failures.js";
 import { arePurgesLate, headline, reasons, rolesToStart, waiting } from "./headline.js";
 import { hoursSection, readHours } from "./hours.js";
 import { JOBS_PAGE, jobsSection, readJobs } from "./jobs.js";
@@ -36,14 +36,14 @@ export function OperationsView() {
   );
 }
 
-function summary({ queues, causes, alarms, hours }) {
+function summary({ queues, causes, alarms, manyDamaged, hours }) {
   const urgent = causes.filter((cause) => cause.isAlarm);
   const damaged = causes.reduce((total, cause) => total + (cause.isDamaged ? cause.count : 0), 0);
   const failed = {
     n: alarms,
     hasPhotos: !urgent.every(isEvent),
     hasEvents: urgent.some(isEvent),
-    manyDamaged: hours && areManyDamaged(causes, hours.latest),
+    manyDamaged,
   };
   // Damaged uploads are named apart from the headline's problems, because they usually need no operator.
   const damagedUploads = damaged > 0 && ` ${t("operations.damaged", { n: damaged })}`;
