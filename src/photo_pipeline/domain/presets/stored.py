@@ -1,10 +1,11 @@
 """Read single values from the stage parameters that a preset stores as JSON.
 
-These functions skip validation, because another release may have stored parameters that are invalid
-in this release.
+These functions skip validation, because a stored preset may have parameters that the stages'
+models refuse.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 from math import inf
 from typing import Any, Final, NamedTuple
 
@@ -20,6 +21,7 @@ DEFAULT_FALLBACK: Final = "© {year}"  # Every photo has a year, so this can alw
 LEGACY_WATERMARK_TEXT: Final = "© Photo Pipeline"
 LEGACY_WATERMARK_TEXTS: Final = (LEGACY_WATERMARK_TEXT, "Photo Pipeline")
 """Stored presets have one of these texts if their site had not chosen any."""
+_LEGACY_TOLERANCE: Final = 0.05
 SERVED: Final = "served"
 REDIRECTED: Final = "redirected"
 LEGIBLE_CONTRAST: Final = 3.0
@@ -145,6 +147,28 @@ def unmarked_access(stages: StoredStages) -> str:
 
 def with_unmarked(stages: StoredStages, access: str) -> StoredStages:
     return {**stages, "watermark": {**stages["watermark"], "unmarked": access}}
+
+
+def with_legacy_defaults(stages: StoredStages) -> Iterator[StoredStages]:
+    """Yield *stages*, and each form in which a site may have stored them without choosing a value.
+
+    A stored preset includes the defaults, and those of ``resize.tolerance``, ``watermark.text`` and
+    ``watermark.unmarked`` may be legacy ones. That is no change by the operator.
+    """
+    forms = {name: [parameters] for name, parameters in stages.items()}
+    resize = stages.get("resize", {})
+    if resize.get("tolerance") == 0:
+        forms["resize"].append({**resize, "tolerance": _LEGACY_TOLERANCE})
+    watermark = stages.get("watermark", {})
+    if watermark.get("text") in (WATERMARK_TEXT, DEFAULT_FALLBACK):
+        accesses = [watermark]
+        if watermark.get("unmarked") == REDIRECTED:
+            without_access = {key: value for key, value in watermark.items() if key != "unmarked"}
+            accesses += [without_access, {**watermark, "unmarked": SERVED}]
+        for parameters, text in product(accesses, LEGACY_WATERMARK_TEXTS):
+            forms["watermark"].append({**parameters, "text": text})
+    for chosen in product(*forms.values()):
+        yield dict(zip(forms, chosen, strict=True))
 
 
 def analysed_picture(stages: StoredStages) -> str:

@@ -13,15 +13,12 @@ from photo_pipeline.domain.presets.combining import (
     preset_for_older_job,
     preset_in_trash,
 )
-from photo_pipeline.domain.presets.preset import LEGACY_TOLERANCE, VERSION, Preset
+from photo_pipeline.domain.presets.preset import VERSION, Preset
 from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.presets.stored import (
-    DEFAULT_FALLBACK,
-    LEGACY_WATERMARK_TEXTS,
-    REDIRECTED,
-    WATERMARK_TEXT,
     blur_lists,
     review_stages,
+    with_legacy_defaults,
 )
 from photo_pipeline.domain.rules import verdicts
 from photo_pipeline.domain.rules.changes import Change, PurgeCause, photo_requeued
@@ -66,8 +63,8 @@ class PlannedPreset(BaseModel, frozen=True):
 class RerunPlan(BaseModel, frozen=True):
     """The presets for reprocessing: ``to`` for all photos, or else ``presets`` by name.
 
-    The API makes the plan when a job begins, because other processes have no presets file. Up to
-    release 0.8.0, a plan with ``to`` had no ``presets``.
+    The API makes the plan when a job begins, because other processes have no presets file. A stored
+    plan with ``to`` may have no ``presets``.
     """
 
     to: PlannedPreset | None = None
@@ -106,8 +103,7 @@ def rerun(
         slot = photo.stages.get(name)
         if slot is None or slot.status is not StageStatus.DONE:
             raise StageNotReusableError(f"stage {name} is not done: start the run there")
-        preset = _keeping_legacy_text(preset, photo.preset, name)
-        preset = _keeping_legacy_tolerance(preset, photo.preset, name)
+        preset = _keeping_legacy_defaults(preset, photo.preset, name)
         if _changes_stage(photo, preset, name):
             raise StageNotReusableError(
                 f"preset {preset.name!r} changes stage {name}: start the run there"
@@ -364,30 +360,16 @@ def replacing_run(photo: Photo, change: Change) -> Change:
     return replace(change, sets=sets, replaces_run=True)
 
 
-def _keeping_legacy_text(preset: Preset, own: Preset, stage: str) -> Preset:
+def _keeping_legacy_defaults(preset: Preset, own: Preset, stage: str) -> Preset:
     """Keep the photo's *own* parameters of a skipped *stage* if only defaults have changed.
 
-    A stored preset may have the watermark "Photo Pipeline", which restricts nothing. The operator
-    did not change that, so it is no reason to refuse the run. The photo still counts as outdated.
+    The operator has changed nothing, so there is no reason to refuse the run. The photo still
+    counts as outdated.
     """
-    before = own.stages.get(stage, {})
-    if before.get("text") not in LEGACY_WATERMARK_TEXTS:
+    before = own.stages.get(stage)
+    if before == preset.stages.get(stage):
         return preset
-    new = preset.stages.get(stage, {})
-    if new.get("text") not in (WATERMARK_TEXT, DEFAULT_FALLBACK):
-        return preset
-    with_new_text = {**before, "text": new["text"]}
-    if new not in (with_new_text, {**with_new_text, "unmarked": REDIRECTED}):
-        return preset
-    return preset.changed(stages={**preset.stages, stage: before})
-
-
-def _keeping_legacy_tolerance(preset: Preset, own: Preset, stage: str) -> Preset:
-    """Do the same for a stored preset with the former default of ``resize.tolerance``."""
-    before = own.stages.get(stage, {})
-    if before.get("tolerance") != LEGACY_TOLERANCE:
-        return preset
-    if preset.stages.get(stage) != {**before, "tolerance": 0}:
+    if before not in (stages.get(stage) for stages in with_legacy_defaults(preset.stages)):
         return preset
     return preset.changed(stages={**preset.stages, stage: before})
 
