@@ -13,7 +13,7 @@ from photo_pipeline.api.contract.parts import OPERATION, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.dead_letters import documents
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.domain.messages.dead_letters.records import CaseEntry, CaseState
+from photo_pipeline.domain.messages.dead_letters.records import MAX_DISCARDED, CaseEntry, CaseState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.pipeline.outbox import remove_messages
 from photo_pipeline.runtime.http.problems import json_response
@@ -22,7 +22,6 @@ from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection
 
 log = structlog.get_logger()
 
-MAX_DISCARDED: Final = 500  # per request, to respond within seconds
 MAX_BODY_BYTES: Final = 32 * 1024  # enough for that many ids
 
 _Name = Annotated[str, Field(min_length=1, max_length=100)]

@@ -11,6 +11,7 @@ from photo_pipeline.cli.remote.dead_letters.tables import (
     print_list,
 )
 from photo_pipeline.client import Client, RefusedError
+from photo_pipeline.domain.messages.dead_letters.records import MAX_DISCARDED
 from photo_pipeline.runtime.console import (
     print_json,
     print_message,
@@ -19,7 +20,6 @@ from photo_pipeline.runtime.console import (
 )
 
 FAILED: Final = 1
-MAX_IDS_PER_REQUEST: Final = 500  # the limit of POST /dead/discard
 MAX_CONCURRENT_REQUESTS: Final = 50
 
 
@@ -103,8 +103,8 @@ async def discard_dead(
             # The service looks for each message from the head of its queue, where the oldest is.
             ids = [each["id"] for each in reversed(newest_first)]
         letters: dict[str, Json] = {}
-        for start in range(0, len(ids), MAX_IDS_PER_REQUEST):
-            body = {"ids": ids[start : start + MAX_IDS_PER_REQUEST]}
+        for start in range(0, len(ids), MAX_DISCARDED):
+            body = {"ids": ids[start : start + MAX_DISCARDED]}
             response = await service.call("POST", "dead", "discard", body=body)
             letters |= {each: {"id": each, "state": "discarded"} for each in response["discarded"]}
         # A dead letter's record says why it was not discarded.

@@ -23,6 +23,7 @@ takes only a tenth of this limit, and MongoDB allows 16 MiB per document."""
 ERASED: Final = "the photo was deleted; the message and the details of its error are erased"
 """This replaces the error message after a deletion, because that may quote the photo's data."""
 
+MAX_DISCARDED: Final = 500  # per request, so that the API responds within seconds
 _MAX_TEXT: Final = 4000  # characters of a header
 _MAX_NAME: Final = 255  # characters of a name or an id
 _MAX_DEPTH: Final = 5  # nesting of header values; x-death has three levels

@@ -8,8 +8,6 @@ import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from bson import Regex
-
 from photo_pipeline.domain.rules.index_keys import SOURCES, picture_key, preset_key, source_of
 from photo_pipeline.domain.values.search.plurals import other_numbers
 from photo_pipeline.domain.values.search.taken_order import AFTER_PERIOD
@@ -17,7 +15,7 @@ from photo_pipeline.domain.values.search.words import split_words
 from photo_pipeline.domain.values.stage import ALT_TEXT
 from photo_pipeline.domain.values.texts.fields import TAKEN_AT
 from photo_pipeline.domain.views.visitor import SEARCHED_TEXTS
-from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any
+from photo_pipeline.storage.mongo.client import Collection, Document, one_or_any, starts_with
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.queries.photo_indexes import (
     DELETING_JOBS,
@@ -123,7 +121,7 @@ def _claimed(selection: Selection) -> list[Document]:
     """Return the conditions for the photos that have the claim of a job."""
     conditions: list[Document] = []
     if (job_id := selection.hidden_by_job) is not None:
-        # Release 0.6.0 leaves the claims when it publishes a photo.
+        # A stored photo may have been published and still have its claims.
         conditions.append({HIDING_JOBS: job_id, "private": True})
     if (job_id := selection.claimed_by_deletion_job) is not None:
         conditions.append({"$or": [{DELETION_JOB: job_id}, {DELETING_JOBS: job_id}]})
@@ -169,7 +167,7 @@ async def _word_conditions(word: str, selection: Selection, photos: Collection) 
     if is_expanded:
         in_text = {KEYS: _any_of(exact_keys)}
     else:
-        in_text = {KEYS: _any_of([*map(_prefix_pattern, prefixes), *singular_or_plural])}
+        in_text = {KEYS: _any_of([*map(starts_with, prefixes), *singular_or_plural])}
     if not labels:
         return [in_text]
     has_label = {TAGS: one_or_any(tuple(labels))}
@@ -191,10 +189,6 @@ def _as_keys(words: Sequence[str], *, picture_text: bool = True) -> list[str]:
 
 async def _completions(prefix: str, photos: Collection) -> list[str]:
     return await distinct_keys(photos, KEYS, prefix, MAX_COMPLETIONS + 1, at_once=KEYS_PER_READ)
-
-
-def _prefix_pattern(prefix: str) -> Regex[str]:
-    return Regex(f"^{prefix}")
 
 
 def _visitor_conditions(selection: Selection) -> list[Document]:
@@ -219,7 +213,7 @@ def _has_visible_value(keys: Sequence[str]) -> Document:
 
 def _visible_word(word: str, selection: Selection) -> Document:
     """Return the condition for photos that have *word* in a text or tag that visitors see."""
-    keys = [_prefix_pattern(word), *other_numbers(word)]
+    keys = [starts_with(word), *other_numbers(word)]
     in_texts = [_in_visible_text(name, keys) for name in SEARCHED_TEXTS]
     has_label = {TAGS: {"$in": selection.labels.get(word, ())}}
     return {"$or": [*in_texts, _in_source("found", keys), has_label]}
@@ -242,7 +236,7 @@ def _excluded(words: Sequence[str], selection: Selection) -> Document:
         return {"$and": [_visible_word(word, selection) for word in words]}
     conditions = []
     for word in words:
-        prefixes = map(_prefix_pattern, _as_keys([word]))
+        prefixes = map(starts_with, _as_keys([word]))
         keys = [*prefixes, *_as_keys(other_numbers(word)), None]  # None: the photo has no keys yet
         labels = selection.labels.get(word, ())
         conditions.append({"$or": [{KEYS: {"$in": keys}}, {TAGS: {"$in": labels}}]})
