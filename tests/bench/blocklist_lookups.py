@@ -15,7 +15,8 @@ from tempfile import TemporaryDirectory
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.rules.removal.blocklist import BasicHashes, listed_picture
 from photo_pipeline.domain.values.search.terms import HASH_BITS
-from photo_pipeline.embedded.mongod import find_mongod, start_mongod
+from photo_pipeline.embedded.mongod import MONGOD, start_mongod
+from photo_pipeline.embedded.programs import choose_program
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.client import open_database
 
@@ -30,7 +31,7 @@ def _random_hash() -> str:
 
 async def main(sizes: Sequence[int]) -> None:
     """Fill the list up to each of *sizes*, and print the times in milliseconds."""
-    binary, now, size = await find_mongod(), utc_now(), 0
+    binary, now, size = await choose_program(MONGOD), utc_now(), 0
     assert binary
     with TemporaryDirectory() as folder:
         server = await start_mongod(binary, Path(folder))

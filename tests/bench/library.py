@@ -25,7 +25,8 @@ from aiohttp.test_utils import TestClient, TestServer
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
 from bench.processes import cpu_ms
-from photo_pipeline.embedded.mongod import DATABASE, find_mongod, start_mongod
+from photo_pipeline.embedded.mongod import DATABASE, MONGOD, start_mongod
+from photo_pipeline.embedded.programs import choose_program
 from photo_pipeline.reconcile.orphaned_files import AGE, sweep_task
 from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.blobs import SHARDS, original_key, rendition_key
@@ -99,7 +100,7 @@ async def sweep_kb(database: Database) -> float:
 
 async def measure(folder: Path, sizes: list[int]) -> dict[int, dict[str, float]]:
     """Return the figures for each size of the library."""
-    binary = await find_mongod()
+    binary = await choose_program(MONGOD)
     assert binary, "mongod is not installed"
     server, found = await start_mongod(binary, folder / "mongod"), {}
     try:

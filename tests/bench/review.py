@@ -21,7 +21,8 @@ from aiohttp.test_utils import TestClient, TestServer
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from photo_pipeline.embedded.mongod import find_mongod, start_mongod
+from photo_pipeline.embedded.mongod import MONGOD, start_mongod
+from photo_pipeline.embedded.programs import choose_program
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.many_photos import api_of, fill
@@ -66,7 +67,7 @@ async def compare(libraries: Sequence[Library], path: str) -> None:
 
 async def main(sizes: Sequence[int]) -> None:
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))
-    binary = await find_mongod()
+    binary = await choose_program(MONGOD)
     assert binary
     async with AsyncExitStack() as stack:
         folder = stack.enter_context(TemporaryDirectory())

@@ -19,13 +19,11 @@ MIN_SCORE: Final = 0.9
 FACES_TO_SHOW: Final[Detector[Session]] = replace(FACES, infer=partial(detect, effort=QUICK))
 
 
-def faces_to_show(picture: Image.Image) -> tuple[Box, ...]:
-    """Return the faces in an upright RGB picture; none without the model. Raises MemoryError."""
-    return search_faces(picture) or ()
-
-
 def search_faces(picture: Image.Image) -> tuple[Box, ...] | None:
-    """Return the same as ``faces_to_show``, but None if the model is missing or fails."""
+    """Return the faces in an upright RGB picture, or None if the model is missing or fails.
+
+    Raises MemoryError.
+    """
     found = run_detectors(picture, {FACES_TO_SHOW.name: {"score": MIN_SCORE}}, (FACES_TO_SHOW,))
     faces = found.facts.get(FACES_TO_SHOW.name)
     return None if faces is None else tuple(tuple(face["box"]) for face in faces)

@@ -24,7 +24,6 @@ from photo_pipeline.detectors.inference.hub_models import HubModel
 from photo_pipeline.detectors.inference.model_files import Model, missing_runtime
 from photo_pipeline.detectors.inference.model_settings import model_settings
 from photo_pipeline.detectors.inference.nsfw_files import (
-    OPEN_NSFW_MODEL,
     unsafe_model_problem,
     unsafe_model_reason,
 )
@@ -95,7 +94,6 @@ PACKAGED_FACE_MODEL: Final = Model(
 )
 """The same network from its authors' package, for machines that cannot reach the hub."""
 FACES_VERSION: Final = 5  # Bump it whenever the same model finds different faces in a picture.
-UNSAFE_MODEL: Final = OPEN_NSFW_MODEL  # public API
 _siglip: Final = partial(
     HubModel,
     repository="google/siglip2-base-patch16-224",
@@ -137,9 +135,6 @@ TOKENIZER: Final = _siglip(
 TEXT_MODELS: Final = (TOKENIZER, TEXT_MODEL, TOKEN_TABLE)
 
 OBJECTS: Final = "objects"
-# NO_MODEL and REMEDIES are public API, so they use plain strings instead of ModelProblem.
-NO_MODEL: Final = ModelProblem.NO_MODEL.value
-REMEDIES: Final = {problem.value: problem.remedy for problem in ModelProblem if problem.remedy}
 
 
 def verification_problem(model: HubModel | Model) -> ModelProblem | None:

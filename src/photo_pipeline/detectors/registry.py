@@ -20,7 +20,6 @@ from photo_pipeline.detectors.inference.problems import (
     ModelUnavailableError,
 )
 from photo_pipeline.detectors.labels import LABELS
-from photo_pipeline.detectors.models import chosen, missing  # noqa: F401  # public API
 from photo_pipeline.detectors.objects import OBJECTS
 from photo_pipeline.detectors.rules import rules_detector
 from photo_pipeline.detectors.tags import TAGS, tags_detector

@@ -53,7 +53,6 @@ from photo_pipeline.errors import PhotoDeletedError
 
 RESIZE: Final = "resize"
 DETECT: Final = "detect"
-FACES: Final = "faces"  # a fact of the `detect` stage
 
 _TIME_SHIFT: Final = 80  # the time is in the first 48 of the 128 bits of an id
 
@@ -126,7 +125,7 @@ class Rendition(_Facts):
     sha256: str
     key: str
     moving: bool = False
-    receipt: Receipt | None = None  # early releases stored neither this nor `moving`
+    receipt: Receipt | None = None  # stored renditions may lack this and `moving`
     edits: tuple[Edit, ...] = Field((), exclude_if=lambda edits: not edits)
     credentials: Credentials | None = Field(None, exclude_if=lambda signed: signed is None)
     in_srcset: bool = Field(default=False, exclude_if=lambda shown: not shown)
@@ -217,7 +216,7 @@ class TimelineEntry(_Facts):
     statement: str | None = Field(None, exclude_if=_is_none)  # of a decision, for the owner
     report: Report | None = Field(None, exclude_if=_is_none)
     closed_reports: int | None = Field(None, exclude_if=_is_none)  # how many a decision has closed
-    replaced: Replaced | None = Field(None, exclude_if=_is_none)  # earlier releases lack it
+    replaced: Replaced | None = Field(None, exclude_if=_is_none)  # stored decisions may lack it
     is_undo: bool = Field(default=False, exclude_if=lambda is_undo: not is_undo)
     """The entry is no new decision: it undoes the latest one, and restores one of this type."""
     published_as: EventType | None = Field(None, exclude_if=_is_none)  # one of EDIT_EVENTS
@@ -411,7 +410,7 @@ class Photo(OriginalFile):
     embedded: Texts | None = None  # the texts in the file; None until it is read
     text_layers: TextLayers | None = None
     texts: Texts = Field(default_factory=dict, exclude_if=lambda texts: not texts)
-    """A copy of the texts in the form that earlier releases read and write."""
+    """A copy of some texts. It is part of the recipe hash, and a stale copy counts as an edit."""
     texts_version: int = Field(0, exclude_if=lambda version: not version)
     """Counts the changes of texts, so that no verdict is recorded for former texts."""
     picture_texts_version: int = Field(0, exclude_if=lambda version: not version)
@@ -422,7 +421,7 @@ class Photo(OriginalFile):
     replacement: Replacement | None = Field(None, exclude_if=lambda request: request is None)
     replaced_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
     file_since: int | None = Field(None, exclude_if=_is_none)
-    """The first revision that had this SHA-256. A replacement sets it, since release 0.5.0."""
+    """The first revision that had this SHA-256. Stored replacements may not have set it."""
     texts_dropped_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
     """The time of the latest replacement that has inherited nothing, at the client's request."""
     former_originals: tuple[FormerOriginal, ...] = Field((), exclude_if=lambda files: not files)
@@ -432,7 +431,7 @@ class Photo(OriginalFile):
     private_by_owner: bool = Field(default=False, exclude_if=lambda by_owner: not by_owner)
     """Only an end user has hidden the photo, so the owner's token may publish it again."""
     hidden_by: Claims | None = Field(None, exclude_if=_is_none)
-    """Read this with ``hiding_claims``, because earlier releases do not keep it up to date."""
+    """Read this with ``hiding_claims``, because the stored value may be missing or outdated."""
     claims_version: int = Field(0, exclude_if=lambda version: not version)
     """Counts the changes of claims that have no revision, so that concurrent changes conflict."""
     taken_down_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
@@ -453,9 +452,9 @@ class Photo(OriginalFile):
 
     # Deletion, the trash and erasure
     deleted_by: Claims | None = Field(None, exclude_if=_is_none)
-    """Read this with ``deletion_claims``, because earlier releases do not keep it up to date."""
+    """Read this with ``deletion_claims``, because the stored value may be missing or outdated."""
     deletion_job: JobRef | None = Field(None, exclude_if=_is_none)
-    """The job of the oldest claim. Release 0.5.0 names it only in the timeline."""
+    """The job of the oldest claim. Stored tombstones may name it only in the timeline."""
     deleted_again_at: datetime | None = Field(None, exclude_if=_is_none)
     """Set if somebody besides ``deletion_job`` and its repetitions wants the photo deleted."""
     trash: Trash | None = Field(None, exclude_if=lambda trash: trash is None)
@@ -466,11 +465,6 @@ class Photo(OriginalFile):
     def sort_key(self) -> str:
         """The sort key for lists: a UUIDv7, which begins with the time of the upload."""
         return self.listed_as or self.id
-
-    @property
-    def place(self) -> str:
-        """An alias of ``sort_key``, kept for compatibility."""
-        return self.sort_key
 
     @property
     def pending_candidate(self) -> Candidate | None:
@@ -644,14 +638,14 @@ class Photo(OriginalFile):
         return False
 
     def _ignores_edit(self, name: str) -> bool:
-        """Return whether *name* was made by an older worker, which ignored the edit."""
+        """Return whether *name* is a stored picture that was made without the photo's edit."""
         if self.edit is None or name == ORIGINAL:
             return False
         return self.resizing.has_run and not self.resizing.is_edited
 
     @property
     def _ignores_palette(self) -> bool:
-        """Whether the pictures have colours, but an older worker has checked a black original."""
+        """Whether the pictures have colours, but the stored detection saw a black original."""
         detected = self.facts(DETECT)
         return self.resizing.widens_palette and bool(detected) and WIDENED_PALETTE not in detected
 
@@ -699,13 +693,13 @@ class Photo(OriginalFile):
 
     @property
     def layers(self) -> TextLayers:
-        """The sources of the photo's texts, including texts that earlier releases have stored."""
+        """The sources of the photo's texts, including stored texts that are in no layer."""
         embedded = embedded_layer(self.facts(RESIZE), self.embedded)
         file_fields = {"embedded": embedded, "filename": self.filename}
         stored_layers = self.text_layers or TextLayers()
         layers = stored_layers.model_copy(update=file_fields)
         legacy_texts = layers.unexplained(self.texts, self.alt_text)
-        # If layers are stored, any other texts are edits that an earlier release made afterwards.
+        # If layers are stored, any other texts are edits that were made afterwards.
         if not legacy_texts or self.text_layers is not None:
             return layers.adding(edits=legacy_texts)
         was_edited = any(entry.type is EventType.PHOTO_EDITED for entry in self.timeline)

@@ -13,11 +13,11 @@ from photo_pipeline.embedded.conda_forge import install_program
 from photo_pipeline.embedded.launch import Launch, base_environment, run_tool, stored_text
 from photo_pipeline.embedded.ports import LOOPBACK
 from photo_pipeline.embedded.process import Server, start_on_free_ports
-from photo_pipeline.embedded.programs import Series, ServerKind, choose_program, parse_series
+from photo_pipeline.embedded.programs import Series, ServerKind, parse_series
 from photo_pipeline.errors import EmbeddedServerError
 from photo_pipeline.storage.mongo.installation.first_user import create_first_user
 
-# The newest series that opens the data folders of MongoDB 6.0, which release 0.1.0 used.
+# The newest series that opens the data folders of MongoDB 6.0, which users may have.
 SERIES = Series(7, 0)
 PACKAGE = f"mongodb={SERIES}"
 # The exact build to install on each platform. Other platforms get the newest build of PACKAGE. A
@@ -71,11 +71,6 @@ MONGOD = ServerKind(
     remedy="Put the mongod of MongoDB {series} first on PATH, and start again. "
     "Do not delete {folder}: it is the database of your photos.",
 )
-
-
-async def find_mongod() -> Path | None:
-    """Return the program for a new data folder."""
-    return await choose_program(MONGOD)
 
 
 async def start_mongod(binary: Path, folder: Path, first_port: int = 0) -> Server:

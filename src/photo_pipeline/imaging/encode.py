@@ -54,13 +54,6 @@ class ExactEncoding(Encoding):
     """
 
 
-LOSSLESS: Final = 100  # Stages of earlier releases request an exact encoding with this quality.
-
-
-def _is_exact(encoding: Encoding) -> bool:
-    return isinstance(encoding, ExactEncoding) or encoding.quality == LOSSLESS
-
-
 def written_format(encoding: Encoding, image: Image.Image) -> str:
     if encoding.format != AUTO:
         return encoding.format
@@ -186,7 +179,7 @@ def encode(
         image = flat(image, encoding.background)
     options = _OPTIONS[format_](encoding) | save_options(format_, fields)
     image = modes.without_hidden_colours(image)
-    if format_ == "png" and _is_exact(encoding):
+    if format_ == "png" and isinstance(encoding, ExactEncoding):
         image = modes.with_palette(image)
     return _saved(name, image, format_, options, gamut)
 
@@ -308,7 +301,7 @@ def _webp(encoding: Encoding) -> dict[str, Any]:
     method = WEBP_METHOD
     if encoding.effort is not None:
         method = round(encoding.effort * MAX_WEBP_METHOD / MAX_EFFORT)
-    lossless = _is_exact(encoding)
+    lossless = isinstance(encoding, ExactEncoding)
     quality = encoding.quality or QUALITY["webp"]
     if lossless:  # libwebp then reads the quality as effort
         quality = LOSSLESS_EFFORT

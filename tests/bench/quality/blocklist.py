@@ -19,7 +19,8 @@ from bench.quality.table import Row, share
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.rules.removal.blocklist import BlocklistEntry, HashedPicture
 from photo_pipeline.domain.values.moderation import DoubtfulLabel
-from photo_pipeline.embedded.mongod import find_mongod, start_mongod
+from photo_pipeline.embedded.mongod import MONGOD, start_mongod
+from photo_pipeline.embedded.programs import choose_program
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.client import open_database
 from support.copies import CHANGES, HARD_CHANGES, NOTICE_LAYOUTS, decoded, hashed, notice, post
@@ -38,7 +39,7 @@ def measure(photos: Path) -> list[Row]:
 
 
 async def _measure(photos: Path) -> list[Row]:
-    binary = await find_mongod()
+    binary = await choose_program(MONGOD)
     assert binary
     with TemporaryDirectory() as folder:
         server = await start_mongod(binary, Path(folder))

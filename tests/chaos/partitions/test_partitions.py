@@ -6,7 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from photo_pipeline.embedded.mongod import find_mongod
+from photo_pipeline.embedded.mongod import MONGOD
+from photo_pipeline.embedded.programs import choose_program
 from support.servers.cluster import find_rabbitmq_4
 from support.servers.network import run_in_own_network, why_no_network
 
@@ -19,7 +20,7 @@ async def scenario(data_folder: Path) -> Scenario:
         pytest.skip(f"needs root, and network namespaces with a bridge and nftables: {reason}")
     # Install the servers now, because the scenario reaches no other network.
     await find_rabbitmq_4()
-    await find_mongod()
+    await choose_program(MONGOD)
     module = "chaos.partitions.scenarios"
     return partial(run_in_own_network, module, str(data_folder))
 

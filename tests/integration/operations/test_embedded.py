@@ -26,6 +26,7 @@ from pymongo.errors import OperationFailure
 
 import photo_pipeline
 from photo_pipeline.embedded import mongod, ports, process, rabbitmq, rabbitmq_node
+from photo_pipeline.embedded.programs import choose_program
 from photo_pipeline.embedded.servers import EmbeddedServers, embedded_servers
 from photo_pipeline.errors import EmbeddedServerError
 from support.waiting import DEADLINE_S, until
@@ -240,7 +241,7 @@ async def test_each_platform_gets_an_existing_build(
     monkeypatch.setattr(mongod, "install_program", install)
     monkeypatch.setattr("shutil.which", lambda _: None)
     monkeypatch.setattr("platform.machine", lambda: machine)
-    assert ("sha256" in str(await mongod.find_mongod())) is pinned
+    assert ("sha256" in str(await choose_program(mongod.MONGOD))) is pinned
 
 
 async def test_a_taken_port_is_replaced(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -248,7 +249,7 @@ async def test_a_taken_port_is_replaced(tmp_path: Path, monkeypatch: pytest.Monk
         taken = winner.getsockname()[1]
         draws = iter([[taken], ports.free_ports(1)])
         monkeypatch.setattr(ports, "free_ports", lambda *_: next(draws))
-        binary = await mongod.find_mongod()
+        binary = await choose_program(mongod.MONGOD)
         assert binary is not None
         server = await mongod.start_mongod(binary, tmp_path)
         assert str(taken) not in server.url

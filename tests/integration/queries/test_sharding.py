@@ -11,8 +11,9 @@ from aiohttp.test_utils import TestClient, TestServer
 
 from photo_pipeline.api.services.pictures.served_photos import ServedPhotos
 from photo_pipeline.domain.rules.shares import Share
-from photo_pipeline.embedded.mongod import find_mongod
+from photo_pipeline.embedded.mongod import MONGOD
 from photo_pipeline.embedded.ports import LOOPBACK, free_ports
+from photo_pipeline.embedded.programs import choose_program
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.mongo.access.credentials import MongoShares
@@ -65,7 +66,7 @@ def run_cluster(mongod, folder, stack):
 @pytest.fixture
 async def sharded(tmp_path):
     with ExitStack() as stack:
-        port = await asyncio.to_thread(run_cluster, await find_mongod(), tmp_path, stack)
+        port = await asyncio.to_thread(run_cluster, await choose_program(MONGOD), tmp_path, stack)
         async with open_database(f"mongodb://{LOOPBACK}:{port}/sharded") as database:
             yield database
 

@@ -13,6 +13,7 @@ from photo_pipeline.embedded import mongod, rabbitmq_node
 from photo_pipeline.embedded.launch import Launch
 from photo_pipeline.embedded.ports import LOOPBACK, free_ports
 from photo_pipeline.embedded.process import Server, start_on_free_ports
+from photo_pipeline.embedded.programs import choose_program
 from photo_pipeline.embedded.rabbitmq import RabbitMQ, download_rabbitmq
 from photo_pipeline.embedded.servers import Binaries, exclusive, find_binaries
 from support.servers.replica_set import initiate
@@ -81,7 +82,7 @@ def _mongo_url(members: Sequence[Server]) -> str:
 @asynccontextmanager
 async def lone_member(folder: Path) -> AsyncIterator[str]:
     """Run a replica set that has only one member, and yield its URL."""
-    plan = functools.partial(plan_member, await mongod.find_mongod(), folder)
+    plan = functools.partial(plan_member, await choose_program(mongod.MONGOD), folder)
     member = await start_on_free_ports(Server, 1, plan)
     try:
         await initiate(REPLICA_SET, [_address(member)])

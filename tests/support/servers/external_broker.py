@@ -7,7 +7,8 @@ from typing import Any, Final, Never, cast
 
 import pytest
 
-from photo_pipeline.embedded.mongod import find_mongod, start_mongod
+from photo_pipeline.embedded.mongod import MONGOD, start_mongod
+from photo_pipeline.embedded.programs import choose_program
 from photo_pipeline.embedded.servers import EmbeddedServers
 
 BROKER_VARIABLE: Final = "TEST_AMQP_URL"
@@ -25,7 +26,7 @@ class _ForeignBroker:
 @asynccontextmanager
 async def servers_with_broker(amqp_url: str, folder: Path) -> AsyncIterator[EmbeddedServers]:
     """Run an embedded MongoDB, and use the RabbitMQ at *amqp_url*."""
-    binary = await find_mongod()
+    binary = await choose_program(MONGOD)
     assert binary is not None, "no mongod: install the extra 'embedded'"
     mongod = await start_mongod(binary, folder / "mongod")
     try:

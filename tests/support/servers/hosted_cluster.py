@@ -13,6 +13,7 @@ from photo_pipeline.embedded import mongod
 from photo_pipeline.embedded.launch import Launch, exit_problem, failure
 from photo_pipeline.embedded.ports import LOOPBACK
 from photo_pipeline.embedded.process import MAX_START_S, Server
+from photo_pipeline.embedded.programs import choose_program
 from photo_pipeline.errors import EmbeddedServerError
 from support.servers.cluster import (
     REPLICA_SET,
@@ -90,7 +91,7 @@ async def hosted_cluster(
 ) -> AsyncIterator[HostedCluster]:
     """Run RabbitMQ 4 and MongoDB on these hosts, with all their files below *folder*."""
     scripts = await find_rabbitmq_4()
-    binary = await mongod.find_mongod()
+    binary = await choose_program(mongod.MONGOD)
     secret = secrets.token_hex(16)
     nodes: list[HostedServer] = []
     members = [HostedServer(_plan_member(binary, folder, host), host) for host in mongo_hosts]

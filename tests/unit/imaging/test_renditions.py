@@ -9,7 +9,7 @@ import pytest
 from PIL import Image, ImageDraw
 from pydantic import ValidationError
 
-from photo_pipeline.detectors.faces_to_show import faces_to_show
+from photo_pipeline.detectors.faces_to_show import search_faces
 from photo_pipeline.domain.presets.rendition import RenditionParameters
 from photo_pipeline.domain.values.stage import Output, Subject
 from photo_pipeline.imaging.decode import animation
@@ -241,11 +241,11 @@ SHARE = {"name": "share", "width": 600, "height": 315, "fit": "fill"}
 def test_a_crop_shows_the_head_of_a_person() -> None:
     data = (SAMPLES / "astronaut.jpg").read_bytes()
     (picture,) = run(data, SHARE).pictures
-    ((_, top, _, height),) = faces_to_show(opened(picture.data))
+    ((_, top, _, height),) = search_faces(opened(picture.data))
     assert top > 0.4 * height, "with hair"
     assert top + height < 0.9
     (given,) = run(data, SHARE, focal_point=[0.5, 0.9]).pictures
-    assert not faces_to_show(opened(given.data)), "a focal point overrides faces"
+    assert search_faces(opened(given.data)) == (), "a focal point overrides faces"
 
 
 @pytest.mark.parametrize("others", [{}, {"focal_point": [0.5, 0.5]}])

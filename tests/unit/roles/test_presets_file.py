@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from PIL import Image, ImageChops, ImageStat
 
-from photo_pipeline.detectors.faces_to_show import faces_to_show
+from photo_pipeline.detectors.faces_to_show import search_faces
 from photo_pipeline.domain.presets.preset import Serve
 from photo_pipeline.domain.values.pipeline import PIPELINE
 from photo_pipeline.domain.values.stage import ORIGINAL
@@ -115,7 +115,7 @@ def test_proof_watermark_covers_the_face(photo: str, proof: str) -> None:
         Image.open(io.BytesIO(pictures[name])).convert("RGB")
         for name in (proof, f"{proof}-watermarked")
     )
-    ((left, top, width, height),) = faces_to_show(clean)
+    ((left, top, width, height),) = search_faces(clean)
     box = tuple(
         round(share * side)
         for share, side in zip((left, top, left + width, top + height), clean.size * 2, strict=True)

@@ -66,21 +66,18 @@ def framed(
     subject: Subject,
     image: Image.Image | None = None,
     *,
-    uncut: bool = False,
     framing: Framing | None = None,
     ratio: tuple[int, int] | None = None,
 ) -> list[Framed]:
     """Plan each rendition of a photo whose displayed size is *displayed*.
 
     *image* is the photo at any size. Crops follow the focal point of *subject*, or else *framing*.
-    If *framing* is None, it is built from the faces of *subject* and the saliency of *image*. In
-    that case, *uncut* treats a photo without faces as a graphic, which is padded if possible.
+    If *framing* is None, it is built from the faces of *subject* and the saliency of *image*.
     *ratio* is the aspect ratio that the renditions had before they were rounded to pixels.
     """
     if framing is None:
         saliency = None if image is None else saliency_profile(image)
-        graphic = uncut and not subject.faces
-        framing = Framing(size=displayed, graphic=graphic, faces=subject.faces, saliency=saliency)
+        framing = Framing(size=displayed, faces=subject.faces, saliency=saliency)
     plans = []
     # ``ground`` replaces a background colour on which a transparent photo would be invisible.
     best_background = cache(lambda colour: colour if image is None else ground(image, colour))

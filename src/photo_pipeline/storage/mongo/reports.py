@@ -1,6 +1,8 @@
 """Count reports in the status documents, and remember their references.
 
-A reference is the client's id for a report, by which a repeated report is recognized.
+A photo's timeline lists only its first reports, and further reports are only counted; see
+``domain/rules/reports.py``. A reference is the client's id for a report, by which a repeated report
+is recognized.
 """
 
 from typing import Final
@@ -18,7 +20,10 @@ REFERENCES: Final = "report_references"
 
 
 class MongoCountedReports:
-    """Implements ``CountedReports``. The collection ``report_references`` has only hashes."""
+    """Counts reports without a new revision. The collection ``report_references`` has only hashes.
+
+    A *photo* in the trash must be passed as ``undeleted`` returns it.
+    """
 
     def __init__(self, database: Database) -> None:
         self._photos = database["photos"]
@@ -28,6 +33,7 @@ class MongoCountedReports:
         await client.create_indexes(self._references, [IndexModel("photo_id")])
 
     async def add(self, photo: Photo, report: Report) -> bool:
+        """Count *report*; return False if *photo* has changed, or has its reference by now."""
         unchanged = _unchanged(photo)
         update: Document = {
             "$inc": {_path(photo, "report_count"): 1},
@@ -49,10 +55,12 @@ class MongoCountedReports:
         return True
 
     async def close(self, photo: Photo) -> bool:
+        """Close the open reports, of which none is listed; return False if *photo* has changed."""
         fields = {_path(photo, name): value for name, value in Reports().stored.items()}
         return await client.update_one(self._photos, _unchanged(photo), {"$set": fields})
 
     async def has_reference(self, photo_id: str, reference: str) -> bool:
+        """Return whether a counted report of the photo had this *reference*."""
         found = await client.find_one(self._references, {"_id": _id(photo_id, reference)})
         return found is not None
 

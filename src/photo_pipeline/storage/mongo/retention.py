@@ -1,8 +1,11 @@
 """Store the trash and the former originals of photos in their status documents.
 
-A tombstone is the status document of a deleted photo. *Closing* its trash entry makes a restore
-impossible, and *emptying* then removes its texts and files. A preservation keeps them as evidence,
-and so delays the emptying. ``storage/retention.py`` describes each method.
+A tombstone is the status document of a deleted photo. A former original is a file that another file
+has replaced. A preservation keeps the files of a photo as evidence, even after its deletion.
+
+*Closing* a trash entry makes a restore impossible. The photo is then *emptied* in two steps:
+``begin_emptying`` leads to ``Removal.EMPTYING``, the caller deletes the files, and ``end_emptying``
+leads to GONE. A preservation delays the emptying. The archive removes its copies later.
 """
 
 from collections.abc import AsyncIterator
@@ -45,7 +48,10 @@ _INDEXES: Final = (
 
 
 class MongoRetention:
-    """Implements ``Retention`` on the collection ``photos``."""
+    """Changes ``trash``, ``former_originals`` and ``preservation``, without a new revision.
+
+    Every method is idempotent.
+    """
 
     def __init__(self, database: Database) -> None:
         self._photos = database["photos"]
@@ -56,9 +62,15 @@ class MongoRetention:
         await client.create_indexes(self._photos, _INDEXES)
 
     def expired(self, now: datetime) -> AsyncIterator[str]:
+        """Yield the ids of the photos whose trash period has expired and that are not preserved."""
         return self._ids({UNTIL: {"$lte": now}, **_unpreserved(now)}, UNTIL)
 
     async def begin_emptying(self, tombstone: Photo) -> bool:
+        """Make the photo EMPTYING, which deletes the texts that were kept for a restore.
+
+        Return whether the caller may delete the files. That is not so if the photo was restored
+        meanwhile, or if it is preserved. A preserved photo becomes RETAINED, and keeps its texts.
+        """
         if not await self._uncount(_in_trash(tombstone), _RETAIN):
             return False
         unpreserved = _in_trash(tombstone) | _unpreserved(utc_now())
@@ -67,6 +79,10 @@ class MongoRetention:
     async def preserve(
         self, photo_id: str, preservation: Preservation, *, only_extend: bool = False
     ) -> bool:
+        """Begin, change or end a preservation; return False if the photo is EMPTYING or GONE.
+
+        With *only_extend*, also return False if it is already preserved for at least as long.
+        """
         not_deleted = {"status": {"$ne": PhotoStatus.DELETED}}
         not_emptied = {"trash.fields": {"$exists": True}}
         has_files: Document = {"_id": photo_id, "$or": [not_deleted, not_emptied]}
@@ -79,37 +95,48 @@ class MongoRetention:
         return await self._uncount(has_files, update)
 
     async def defer_erasure(self, tombstone: Photo, scope: ErasureScope) -> bool:
+        """Postpone the erasure of a preserved photo, and make it RETAINED; else return False."""
         preserved = _in_trash(tombstone) | {PRESERVED_UNTIL: {"$gt": utc_now()}}
         # The wider scope sorts first, so $min never narrows an erasure that is already waiting.
         update = {**_RETAIN, "$min": {"trash.erasure": scope}}
         return await client.update_one(self._photos, preserved, update)
 
     async def end_emptying(self, tombstone: Photo) -> None:
+        """Make the photo GONE. If there is an archive, add the id to ``emptied``."""
         update: Document = {"$unset": {"trash": ""}}
         if await self._subscribers.last("archive"):  # this installation has used an archive
             update["$set"] = {_EMPTIED: True}
         await client.update_one(self._photos, _in_trash(tombstone), update)
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
+        """Revoke the owner's right to restore a photo that the owner has deleted."""
         # A change in the trash raises the revision, but only another deletion has another run.
         same_deletion = {"_id": tombstone.id, "run": tombstone.run, **BY_OWNER}
         await self._uncount(same_deletion, WITHDRAW_FROM_OWNER)
 
     def emptied(self) -> AsyncIterator[str]:
+        """Yield the ids of the emptied photos whose archived copies may have to be removed."""
         return self._ids({_EMPTIED: True})
 
     async def forget_emptied(self, photo_id: str) -> None:
+        """Remove a photo from ``emptied``, after the archive has removed its copies if required."""
         await client.update_one(self._photos, {"_id": photo_id}, {"$unset": {_EMPTIED: ""}})
 
     def with_former_originals(self, *, awaits_archive: bool) -> AsyncIterator[str]:
+        """Yield the ids of the photos that have a former original.
+
+        *awaits_archive* selects the files that the archive has yet to copy, or else the others.
+        """
         return self._ids({_AWAITS_ARCHIVE: awaits_archive})
 
     async def note_archived(self, photo_id: str, key: str) -> None:
+        """Record that the archive has copied the former original *key*, or found it lost."""
         listed = {"_id": photo_id, "former_originals.original": key}
         update = {"$set": {"former_originals.$.awaits_archive": False}}
         await client.update_one(self._photos, listed, update)
 
     async def forget_former_original(self, photo_id: str, key: str) -> None:
+        """Record that the former original *key* was removed."""
         update = {"$pull": {"former_originals": {"original": key}}}
         await client.update_one(self._photos, {"_id": photo_id}, update)
 

@@ -86,8 +86,8 @@ def _report(detector: Detector[Any], load: Any) -> Mapping[str, Any]:
 def test_a_damaged_model_of_a_package_does_not_run(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    data = unsafe.MODEL.read()
-    real = metadata.distribution(unsafe.MODEL.distribution)
+    data = unsafe.OPEN_NSFW_MODEL.read()
+    real = metadata.distribution(unsafe.OPEN_NSFW_MODEL.distribution)
     path = tmp_path / "m.onnx"
     monkeypatch.setattr(type(real), "locate_file", lambda *_: path)
     path.write_bytes(data[:-1] + b"?")

@@ -14,6 +14,7 @@ import pytest
 from PIL import Image
 
 from photo_pipeline.detectors import faces, faces_to_blur, models
+from photo_pipeline.detectors.inference.nsfw_files import OPEN_NSFW_MODEL
 from photo_pipeline.detectors.inference.session import open_session, run
 from photo_pipeline.detectors.models import FACE_MODEL, HUB_FACE_MODEL, PACKAGED_FACE_MODEL
 from photo_pipeline.detectors.registry import run_detectors
@@ -187,7 +188,7 @@ async def test_download_fills_the_folder_with_all_models(folder: Path, tmp_path:
         status, output = await _download_models(environment)
     assert status == 0, output
     assert not (tmp_path / "cache").exists()
-    assert (folder / models.UNSAFE_MODEL.file).is_file()
+    assert (folder / OPEN_NSFW_MODEL.file).is_file()
     async with sandbox(["detect"], WorkSettings(models_dir=folder)) as pool:
         step = Step("detect", {"blur_faces": ["1280"]})
         facts = (await run_one(pool, {"1280": PHOTO.read_bytes()}, step)).facts

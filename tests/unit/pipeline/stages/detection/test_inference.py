@@ -86,7 +86,7 @@ def test_a_model_is_found_and_verified(tmp_path: Path, monkeypatch: pytest.Monke
 
 def test_without_onnxruntime_no_model_is_available(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(model_files, "find_spec", lambda _: None)
-    assert _reason(unsafe.MODEL) == "not installed"
+    assert _reason(unsafe.OPEN_NSFW_MODEL) == "not installed"
     assert HUB_MODEL.problem() == "not installed"
 
 
