@@ -68,9 +68,6 @@ class CredentialSource:
         """Raise SettingsError unless variables name credentials, or a blocking search succeeds."""
         if self._latest:
             return
-        # Fail at the start if botocore is missing.
-        from photo_pipeline.storage.s3 import providers  # noqa: F401, PLC0415
-
         if self._has_web_identity or self._has_container_role:
             return  # an outage of their services must not prevent the start
         try:
@@ -128,7 +125,7 @@ class CredentialSource:
         return max(lifetime_s - RENEWAL_MARGIN_S, lifetime_s / 2, RETRY_INTERVAL_S)
 
     def _load(self) -> None:
-        # A process with an access key saves the time and memory of importing botocore.
+        # A process with an access key saves the time and memory of importing botocore's clients.
         from photo_pipeline.storage.s3 import providers  # noqa: PLC0415
 
         try:

@@ -1,19 +1,20 @@
 """Presign S3 URLs (AWS Signature Version 4, query parameters).
 
 The S3 client can sign too, but not the parameters that name a version or set headers of the
-response. botocore computes the same signature, but not for the rounded time of a redirect.
+response. So botocore signs.
 """
 
-import hashlib
-import hmac
 import os
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from functools import reduce
 from typing import Final, Self
-from urllib.parse import quote, urlencode, urlsplit
+from urllib.parse import quote
+
+from botocore.auth import SIGV4_TIMESTAMP, S3SigV4QueryAuth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
 
 from photo_pipeline.runtime.settings.environment import with_storage_key
 from photo_pipeline.runtime.settings.s3_url import S3Url
@@ -21,7 +22,6 @@ from photo_pipeline.storage.blobs import LINK_VALID_S, PresignedUrl
 from photo_pipeline.storage.s3.connection import S3Folder
 from photo_pipeline.storage.s3.credentials import S3Credentials
 
-_ALGORITHM: Final = "AWS4-HMAC-SHA256"
 EXPIRY_MARGIN_S: Final = 60
 """A redirect leaves the caches this long before its credentials expire, because clocks differ."""
 
@@ -43,37 +43,30 @@ def sign(
     *,
     method: str = "GET",
 ) -> str:
-    """Return the URL of *key* in the bucket with *parameters*; an empty key means the bucket."""
-    day = f"{validity.signed_at:%Y%m%d}"
-    moment = f"{validity.signed_at:%Y%m%dT%H%M%SZ}"
-    scope = (day, folder.region, "s3", "aws4_request")
-    query = {
+    """Return the URL of *key* in the bucket with *parameters*; an empty key means the bucket.
+
+    This calls the steps of botocore's ``add_auth``, because that method signs only for the current
+    time, and a redirect needs a rounded time.
+    """
+    timestamp = validity.signed_at.strftime(SIGV4_TIMESTAMP)
+    request = AWSRequest(method, f"{folder.bucket_url}/{quote(key)}")
+    request.context["timestamp"] = timestamp
+    signer = S3SigV4QueryAuth(
+        Credentials(credentials.key_id, credentials.secret), "s3", folder.region
+    )
+    request.params = {
         **parameters,
-        "X-Amz-Algorithm": _ALGORITHM,
-        "X-Amz-Credential": "/".join((credentials.key_id, *scope)),
-        "X-Amz-Date": moment,
-        "X-Amz-Expires": str(validity.seconds),
+        "X-Amz-Algorithm": "AWS4-HMAC-SHA256",
+        "X-Amz-Credential": signer.scope(request),
+        "X-Amz-Date": timestamp,
+        "X-Amz-Expires": validity.seconds,
         "X-Amz-SignedHeaders": "host",
     }
     if credentials.token:
-        query["X-Amz-Security-Token"] = credentials.token
-    canonical_query = urlencode(sorted(query.items()), quote_via=quote, safe="")
-    base = urlsplit(folder.bucket_url)
-    path = f"{base.path}/{quote(key)}"
-    # The empty line ends the headers, and the line after it names the signed headers.
-    canonical_request = "\n".join(
-        (method, path, canonical_query, f"host:{base.netloc}", "", "host", "UNSIGNED-PAYLOAD")
-    )
-    digest = hashlib.sha256(canonical_request.encode()).hexdigest()
-    string_to_sign = "\n".join((_ALGORITHM, moment, "/".join(scope), digest))
-    # Derive the key with a chain of HMACs, one for each part of the scope.
-    signing_key = reduce(_mac, scope, f"AWS4{credentials.secret}".encode())
-    signature = _mac(signing_key, string_to_sign)
-    return f"{folder.origin}{path}?{canonical_query}&X-Amz-Signature={signature.hex()}"
-
-
-def _mac(key: bytes, text: str) -> bytes:
-    return hmac.digest(key, text.encode(), "sha256")
+        request.params["X-Amz-Security-Token"] = credentials.token
+    string_to_sign = signer.string_to_sign(request, signer.canonical_request(request))
+    signature = signer.signature(string_to_sign, request)
+    return f"{request.url}?{signer.canonical_query_string(request)}&X-Amz-Signature={signature}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
