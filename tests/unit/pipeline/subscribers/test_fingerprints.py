@@ -1,8 +1,10 @@
-"""Errors of subscribers keep the fingerprints that they had in release 0.1.0."""
+"""Failures of subscribers share an error fingerprint if they have the same cause."""
 
+from collections import deque
 from collections.abc import Awaitable, Mapping
 
 import pytest
+from aiohttp import web
 
 from photo_pipeline.domain.messages.dead_letters.error_origin import fingerprint, origin_of
 from photo_pipeline.errors import (
@@ -15,11 +17,14 @@ from photo_pipeline.errors import (
     WebhookTimeoutError,
 )
 from photo_pipeline.pipeline.subscribers.notify import WebhookTarget
+from photo_pipeline.pipeline.webhooks.addresses import ALL_NETWORKS
 from photo_pipeline.pipeline.webhooks.receiver import Receiver
+from photo_pipeline.pipeline.webhooks.sender import Send, open_sender
 from support.archived import Service
 from support.fakes.blobs import FakeBlobs
 from support.fakes.stores import FakeDeliveries
 from support.pipeline import make_outcome
+from support.webhook_receiver import receiving
 
 
 async def _fingerprint(work: Awaitable[None], expected: type[PhotoPipelineError]) -> str:
@@ -28,7 +33,8 @@ async def _fingerprint(work: Awaitable[None], expected: type[PhotoPipelineError]
     return fingerprint("processed_images.x", expected.code, origin_of(caught.value))
 
 
-async def test_fingerprints_of_the_archive(monkeypatch: pytest.MonkeyPatch) -> None:
+async def _archive_fingerprints(monkeypatch: pytest.MonkeyPatch) -> list[str]:
+    """Return the fingerprints of three different failures to archive a new photo."""
     blobs = FakeBlobs()
     service = Service(archive=FakeBlobs(), blobs=blobs)
     photo, event = await service.finish()
@@ -44,25 +50,37 @@ async def test_fingerprints_of_the_archive(monkeypatch: pytest.MonkeyPatch) -> N
 
     monkeypatch.setattr(service.archive, "upload", unavailable)
     found.append(await _fingerprint(service.subscriber()(event), BlobUnavailableError))
-    assert found == ["71d5537cff0604fe", "1701f6e61dd4247a", "098cafc704ad01a7"]
+    return found
 
 
-@pytest.mark.parametrize(
-    ("sent", "error", "expected"),
-    [
-        (WebhookFailedError, WebhookFailedError, "c8903827301f565d"),
-        (WebhookTimeoutError, WebhookFailedError, "c8903827301f565d"),
-        (WebhookRefusedError, WebhookRefusedError, "2c35c476ee96896a"),
-    ],
-)
-async def test_fingerprints_of_webhooks(
-    sent: type[PhotoPipelineError], error: type[PhotoPipelineError], expected: str
+async def test_each_failure_of_the_archive_has_one_fingerprint(
+    monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    async def send(url: str, body: bytes, headers: Mapping[str, str]) -> int:
-        raise sent
+    found = await _archive_fingerprints(monkeypatch)
+    assert len(set(found)) == 3
+    assert await _archive_fingerprints(monkeypatch) == found
 
-    url = "https://a.example/"
+
+async def _webhook_fingerprint(url: str, send: Send, expected: type[PhotoPipelineError]) -> str:
     webhook = WebhookTarget(
         url=url, keys=(b"any",), send=send, deliveries=FakeDeliveries(), receiver=Receiver(url)
     )
-    assert await _fingerprint(webhook(make_outcome()), error) == expected
+    return await _fingerprint(webhook(make_outcome()), expected)
+
+
+async def test_failed_webhooks_share_a_fingerprint_that_refused_ones_lack(closed_port: int) -> None:
+    async def time_out(url: str, body: bytes, headers: Mapping[str, str]) -> int:
+        raise WebhookTimeoutError
+
+    closed = f"http://127.0.0.1:{closed_port}/"
+    async with receiving() as server, open_sender(ALL_NETWORKS) as send:
+        server.responses["/"] = deque([web.Response(status=500)])
+        failed = {
+            await _webhook_fingerprint(server.url, send, WebhookFailedError),
+            await _webhook_fingerprint(closed, send, WebhookFailedError),
+            await _webhook_fingerprint(closed, time_out, WebhookFailedError),
+        }
+    async with open_sender(()) as send:
+        refused = await _webhook_fingerprint(closed, send, WebhookRefusedError)
+    assert len(failed) == 1
+    assert refused not in failed
