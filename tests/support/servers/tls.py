@@ -18,7 +18,7 @@ from photo_pipeline.embedded.servers import EmbeddedServers, find_binaries
 CERTIFICATES: Final = f"""
 set -e
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 \
-  -subj "/CN=A private CA" -keyout ca.key -out ca.crt
+  -subj "/CN=A private CA" -addext keyUsage=keyCertSign -keyout ca.key -out ca.crt
 openssl req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes \
   -subj "/CN=server" -keyout tls.key -out tls.csr
 printf 'subjectAltName=IP:{LOOPBACK}' > names

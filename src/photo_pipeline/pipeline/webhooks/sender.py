@@ -5,12 +5,12 @@ addresses skip the resolver. Each call resolves its name once and uses the check
 name cannot switch to a private address in between (DNS rebinding).
 """
 
-import asyncio
 import re
 import socket
 import ssl
+from base64 import b64encode
 from collections.abc import AsyncIterator, Mapping, Sequence
-from contextlib import asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from http import HTTPStatus
@@ -18,25 +18,25 @@ from typing import Final, Protocol
 from urllib.parse import urlsplit
 
 import aiohttp
-from aiohappyeyeballs import AddrInfoType, start_connection
 from aiohttp.abc import AbstractResolver, ResolveResult
 from yarl import URL
 
-from photo_pipeline import errors
+from photo_pipeline import __version__, errors
 from photo_pipeline.pipeline.webhooks.addresses import Network, may_be_reached
-from photo_pipeline.pipeline.webhooks.http_call import HttpCall, post_request
-from photo_pipeline.pipeline.webhooks.response import REDIRECTION, SUCCESS, ReceiverResponse
-from photo_pipeline.runtime.http.addresses import is_ip_address
-from photo_pipeline.runtime.http.request_urls import request_url
+from photo_pipeline.pipeline.webhooks.response import (
+    REDIRECTION,
+    SUCCESS,
+    ReceiverResponse,
+    read_response,
+)
+from photo_pipeline.runtime.http.request_urls import basic_credentials, request_url
 from photo_pipeline.runtime.http.retry_after import retry_after_s
 
 TIMEOUT_S: Final = 15.0
 """From the DNS lookup to the response. Standard Webhooks advises 15 to 30 s. It is shorter than the
 grace period of a shutdown, so that calls in progress can end."""
 
-CONNECT_TIMEOUT_S: Final = 5.0  # leaves time to try a second address
-NEXT_ADDRESS_S: Final = 0.25  # RFC 8305 (Happy Eyeballs), section 8
-CLOSE_TIMEOUT_S: Final = 1.0
+MAX_HEADER_BYTES: Final = 65_536  # a Content-Security-Policy can exceed aiohttp's default of 8 kB
 
 _UP_TO_STATUS: Final = re.compile(r"\S+ returned \d+")
 
@@ -106,20 +106,17 @@ class HttpSender:
         return response.status
 
     async def request(self, url: str, body: bytes, headers: Mapping[str, str]) -> ReceiverResponse:
-        """Return the response to a successful POST; raise the errors of ``Send``.
-
-        Each call has a new connection. If a receiver closed a reused connection, it would be
-        unknown whether the call arrived.
-        """
+        """Return the response to a successful POST; raise the errors of ``Send``."""
         try:
             response = await self._post(url, body, headers)
         except errors.WebhookRefusedError as error:
             raise errors.WebhookRefusedError(f"{place(url)}: {error.message}") from None
+        except aiohttp.InvalidURL:  # also an IPv4 address in a legacy form, such as 127.1
+            raise errors.WebhookRefusedError(f"{place(url)}: invalid URL") from None
         except TimeoutError:
             raise errors.WebhookTimeoutError(f"{place(url)}: no response in time") from None
-        except (OSError, ValueError) as error:
-            reason = str(error) or type(error).__name__
-            raise errors.WebhookFailedError(f"{place(url)}: {reason}") from None
+        except (aiohttp.ClientError, OSError, ValueError) as error:
+            raise errors.WebhookFailedError(f"{place(url)}: {_reason(error)}") from None
         if response.status in SUCCESS:
             return response
         message = f"{place(url)} returned {response.status}"
@@ -134,47 +131,59 @@ class HttpSender:
 
     async def _post(self, url: str, body: bytes, headers: Mapping[str, str]) -> ReceiverResponse:
         target = _target(url)
-        call = HttpCall(post_request(target, body, headers))
-        try:
-            async with asyncio.timeout(self.timeout_s):
-                await self._connect(target, call)
-                return await call.response
-        except TimeoutError:
-            if (partial_response := call.response_so_far()) is None:
-                raise
-            return partial_response
-        finally:
-            call.close()
+        # aiohttp would encode the URL's credentials as Latin-1, instead of sending their bytes.
+        if credentials := basic_credentials(target):
+            headers = {**headers, "Authorization": f"Basic {b64encode(credentials).decode()}"}
+        _, _, token = headers.get("Authorization", "").partition(" ")
+        secrets = (target.raw_path_qs, target.raw_user or "", target.raw_password or "", token)
+        async with (
+            self._open_session() as session,
+            session.post(
+                target.with_user(None), data=body, headers=headers, allow_redirects=False
+            ) as response,
+        ):
+            return await read_response(response, secrets=secrets)
 
-    async def _connect(self, target: URL, call: HttpCall) -> None:
-        host = target.raw_host or ""
-        port = target.port or 0
-        bare_host = host.rstrip(".")
-        addresses = [bare_host] if is_ip_address(bare_host) else await self._look_up(host, port)
-        infos = [_address_info(address, port) for address in addresses]
-        try:
-            async with asyncio.timeout(CONNECT_TIMEOUT_S):
-                sock = await start_connection(
-                    infos,
-                    happy_eyeballs_delay=NEXT_ADDRESS_S,
-                    socket_factory=partial(_checked_socket, self.allowed),
-                )
-        except TimeoutError:  # also an OSError, but the caller reports it separately
-            raise
-        except OSError as error:
-            raise ConnectionError(f"Cannot connect: {error}") from None
-        is_https = target.scheme == "https"
-        await asyncio.get_running_loop().create_connection(
-            lambda: call,
-            sock=sock,
-            ssl=self.tls if is_https else None,
-            server_hostname=bare_host if is_https else None,
-            ssl_shutdown_timeout=CLOSE_TIMEOUT_S if is_https else None,
-        )
+    @asynccontextmanager
+    async def _open_session(self) -> AsyncIterator[aiohttp.ClientSession]:
+        """Yield a session for one call.
 
-    async def _look_up(self, host: str, port: int) -> list[str]:
-        found = await self.resolver.resolve(host, port, socket.AF_UNSPEC)
-        return [result["host"] for result in found]
+        Calls share no connection. If a receiver closed a reused connection, it would be unknown
+        whether the call arrived.
+        """
+        with ExitStack() as cleanup:
+            connector = aiohttp.TCPConnector(
+                resolver=self.resolver,
+                socket_factory=partial(self._open_socket, cleanup),
+                ssl=self.tls,
+                use_dns_cache=False,
+                force_close=True,
+            )
+            async with aiohttp.ClientSession(
+                connector=connector,
+                timeout=aiohttp.ClientTimeout(total=self.timeout_s),
+                headers={"User-Agent": f"photo-pipeline/{__version__}"},
+                skip_auto_headers=("Accept-Encoding", "Content-Type"),
+                auto_decompress=False,
+                cookie_jar=aiohttp.DummyCookieJar(),
+                max_field_size=MAX_HEADER_BYTES,
+                trust_env=False,  # a proxy would connect to addresses that were not checked
+            ) as session:
+                yield session
+
+    def _open_socket(self, cleanup: ExitStack, info: aiohttp.AddrInfoType) -> socket.socket:
+        family, kind, protocol, _, address = info
+        ip, *_ = address
+        _check(str(ip), self.allowed)
+        sock = socket.socket(family, kind, protocol)
+        cleanup.callback(_disconnect, sock)
+        return sock
+
+
+def _disconnect(sock: socket.socket) -> None:
+    """End the connection, which aiohttp keeps open until the receiver has read the request."""
+    with suppress(OSError):  # it has ended already
+        sock.shutdown(socket.SHUT_RDWR)
 
 
 def _target(url: str) -> URL:
@@ -184,18 +193,17 @@ def _target(url: str) -> URL:
         raise errors.WebhookRefusedError(str(error)) from None
 
 
-def _address_info(address: str, port: int) -> AddrInfoType:
-    """Return an entry like those of ``socket.getaddrinfo``; IPv6 adds flow info and scope id."""
-    if ":" in address:
-        return socket.AF_INET6, socket.SOCK_STREAM, socket.IPPROTO_TCP, "", (address, port, 0, 0)
-    return socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_TCP, "", (address, port)
-
-
-def _checked_socket(allowed: Sequence[Network], info: AddrInfoType) -> socket.socket:
-    family, kind, protocol, _, address = info
-    ip, *_ = address
-    _check(str(ip), allowed)
-    return socket.socket(family, kind, protocol)
+def _reason(error: Exception) -> str:
+    """Describe *error* without aiohttp's message, which may quote the URL."""
+    match error:
+        case aiohttp.ClientConnectorError():
+            return f"Cannot connect: {error.os_error}"
+        case aiohttp.ClientResponseError():
+            return "the response is not valid HTTP"
+        case aiohttp.ClientConnectionError():
+            return "the connection ended without a response"
+        case _:
+            return type(error).__name__
 
 
 def place(url: str) -> str:

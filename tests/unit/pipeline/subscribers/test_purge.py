@@ -1,22 +1,27 @@
 """Which events purge a photo from caches, and with which requests."""
 
 import json
+from collections import deque
 from collections.abc import Mapping
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
+from aiohttp import web
 from pydantic import SecretStr
 
 from photo_pipeline.domain.messages.bodies import OutcomeEvent
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.values.status import EventType
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.pipeline.webhooks.addresses import ALL_NETWORKS
 from photo_pipeline.pipeline.webhooks.purge import Purge, outdates_pictures
 from photo_pipeline.pipeline.webhooks.receiver import Receiver
-from photo_pipeline.pipeline.webhooks.response import ReceiverResponse, read_response
+from photo_pipeline.pipeline.webhooks.response import ReceiverResponse
+from photo_pipeline.pipeline.webhooks.sender import open_sender
 from photo_pipeline.runtime.settings import read_settings
 from support.pipeline import make_outcome
+from support.webhook_receiver import receiving
 
 DONE = make_outcome()
 BLOCKED = Moderation(gate=Gate.OFF, verdict=Verdict.BLOCKED)
@@ -70,24 +75,25 @@ async def test_each_cdn_gets_the_request_of_its_api() -> None:
 
 
 @pytest.mark.parametrize(
-    ("url", "header", "batch"),
-    [
-        ("https://api.fastly.com/service/a/purge", b"", 100),
-        ("https://cache.example/api.fastly.com", b"", 1),
-        ("https://cache.example", b"purge-batch: 30", 30),
-        ("https://cache.example", b"Purge-Batch: 5000", 100),
-        ("https://cache.example", b"Purge-Batch: 0", 1),
-        ("https://cache.example", b"Purge-Batch: many", 1),
-    ],
+    ("url", "batch"),
+    [("https://api.fastly.com/service/a/purge", 100), ("https://cache.example/api.fastly.com", 1)],
 )
-async def test_the_host_or_the_response_sets_the_batch(url: str, header: bytes, batch: int) -> None:
-    async def request(*_: object) -> ReceiverResponse | None:
-        return read_response(b"HTTP/1.1 200 OK\r\n" + header + b"\r\n\r\n", ended=False)
+async def test_the_host_sets_the_batch(url: str, batch: int) -> None:
+    async def request(*_: object) -> ReceiverResponse:
+        return ReceiverResponse(200)
 
     cache = Purge(
         url=url, token=None, send=SimpleNamespace(request=request), receiver=Receiver(url)
     )
     assert await cache.photos(["a"]) == batch
+
+
+@pytest.mark.parametrize(("stated", "batch"), [("30", 30), ("5000", 100), ("0", 1), ("many", 1)])
+async def test_the_response_sets_the_batch(stated: str, batch: int) -> None:
+    async with receiving() as server, open_sender(ALL_NETWORKS) as send:
+        server.responses["/"] = deque([web.Response(headers={"purge-batch": stated})])
+        cache = Purge(url=server.url, token=None, send=send, receiver=Receiver(server.url))
+        assert await cache.photos(["a"]) == batch
 
 
 def test_a_token_of_several_lines_is_refused() -> None:
