@@ -13,7 +13,7 @@ NODE_TOOLS := node_modules/.installed
 WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 
 .DEFAULT_GOAL := help
-.PHONY: bench byte-code check clean compose-check coverage demo docs example format help lock run servers
+.PHONY: bench bundle byte-code check clean compose-check coverage demo docs example format help lock run servers
 .PHONY: audit bench-publish cluster-check image-name models-check update-pins
 .PHONY: test test-decoders test-long test-newest test-quick test-system
 .PHONY: always installed large-models quick-and-smoke small-models system-test-programs
@@ -127,10 +127,14 @@ coverage: system-test-programs large-models byte-code ## Measure branch coverage
 	$(BIN)/coverage run -m pytest $(SIDE_BY_SIDE) -m "not long" $(T); tests=$$?; \
 		$(BIN)/coverage combine -q && $(BIN)/coverage html -q && $(BIN)/coverage report && exit $$tests
 
-format: $(VENV)/.dev $(NODE_TOOLS) ## Format the code, and sort imports
+format: $(VENV)/.dev $(NODE_TOOLS) ## Format the code, sort imports, and bundle the web UI
 	$(BIN)/ruff check --select I --fix
 	$(BIN)/ruff format
 	$(WITH_NODE) biome check --write --linter-enabled=false
+	@$(MAKE) --no-print-directory bundle
+
+bundle: $(NODE_TOOLS) ## Bundle the scripts and style sheets of the web UI; commit the result
+	$(WITH_NODE) npm run --silent bundle
 
 # Hundreds of processes start, and may keep no byte code (PYTHONDONTWRITEBYTECODE).
 byte-code: $(VENV)/.dev

@@ -1,19 +1,16 @@
-// What the server and the browser provide to the modules under test: Preact, locales, a location and a clock.
+// What the server and the browser provide to the modules under test: locales, a location and a clock.
 
 import { readdirSync, readFileSync } from "node:fs";
 import { mock } from "node:test";
-import * as preact from "preact";
-import * as preactHooks from "preact/hooks";
-import { LANGUAGES } from "#page/parts/languages.js";
 
 process.env.TZ = "Europe/Madrid"; // not UTC, so that local days differ from those of the API
 
+globalThis.LANGUAGES = {};
 const locales = new URL(import.meta.resolve("#page/locales"));
 for (const file of readdirSync(locales))
   LANGUAGES[file.replace(".json", "")] = JSON.parse(readFileSync(new URL(`${locales}/${file}`), "utf8"));
 LANGUAGES.en.labels = {}; // the models' own names are English
 
-Object.assign(globalThis, { preact, preactHooks });
 globalThis.addEventListener = () => {}; // no test sends events to the window
 globalThis.location = new URL("https://example.com/prefix/#/photos");
 Object.defineProperty(navigator, "languages", { value: ["en"] });

@@ -47,7 +47,7 @@ def warm_up() -> list[object]:
     subscriber_names()  # scans all installed packages
     read_plans(read_settings({}))
     web.Application().add_routes(routes(all_endpoints()))  # ``re`` keeps the compiled patterns
-    web_ui._index()  # bundles the scripts
+    web_ui._index()  # reads the locales
     return loaded
 
 

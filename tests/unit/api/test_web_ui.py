@@ -13,7 +13,7 @@ from support.api import partial_app
 
 HTML = {"Accept": "text/html,application/xhtml+xml,*/*;q=0.8"}
 MAX_FILES = 3  # script, style and icon: each further one is another request before the page works
-MAX_PAGE_BYTES = 215_000
+MAX_PAGE_BYTES = 180_000
 """Bytes of all files, compressed, so that the page opens quickly on a slow line."""
 
 

@@ -2,15 +2,14 @@
 
 All URLs are relative, so that a proxy may serve the UI below a path prefix. Each file's URL has a
 digest of all files, so that caches may keep it forever. Scripts and style sheets are bundled,
-because on a slow network a request costs more than its bytes.
+because on a slow network a request costs more than its bytes. ``make bundle`` writes them into
+``web/bundle/``, which is committed, so that users need no Node.
 """
 
 import asyncio
 import json
 from collections.abc import Mapping
 from functools import cache
-from importlib.resources import files
-from importlib.resources.abc import Traversable
 from pathlib import PurePosixPath
 from typing import Final
 
@@ -18,7 +17,6 @@ from aiohttp import hdrs, web
 
 from photo_pipeline.api.access.rules import PUBLIC
 from photo_pipeline.api.contract.endpoint import Endpoint
-from photo_pipeline.api.http.script_bundle import join_modules, minify_script, minify_style
 from photo_pipeline.api.http.static_files import (
     IMMUTABLE,
     REVALIDATE,
@@ -34,13 +32,6 @@ from photo_pipeline.runtime.text.locales import LABELS
 
 _IMG_SRC: Final = "'self' blob: data:"  # upload previews use "blob:", placeholders use "data:"
 
-_FOLDER: Final = "page"
-_INDEX: Final = "index.html"
-_SCRIPT: Final = "app.js"
-_STYLE: Final = "app.css"
-_FIRST_SHEET: Final = "style/base.css"  # the other style sheets override it
-_LANGUAGES: Final = "parts/languages.js"
-_PREACT: Final = ("vendor/preact/preact.umd.js", "vendor/preact/hooks.umd.js")
 _TYPES: Final = {".js": "text/javascript", ".css": "text/css", ".svg": "image/svg+xml"}
 
 
@@ -82,24 +73,14 @@ async def get_page_file(request: web.Request) -> web.Response:
 @cache
 def _files() -> Mapping[str, bytes]:
     """Return the served files by path: the scripts, the style sheet and the icon."""
-    sources = dict(_walk(files("photo_pipeline").joinpath("web", _FOLDER), ""))
-    scripts = {path: minify_script(text) for path, text in sources.items() if path.endswith(".js")}
-    scripts[_LANGUAGES] = f"export const LANGUAGES = {_languages()};\n"
-    sheets = [path for path in sources if path.endswith(".css") and path != _FIRST_SHEET]
-    served_files = {path: text for path, text in sources.items() if path.endswith(".svg")}
-    served_files[_SCRIPT] = _preact() + join_modules(_SCRIPT, scripts)
-    # The web UI uses tus for large uploads.
-    served_files["tus.js"] = read_file("vendor/tus-js-client/tus.min.js").decode()
-    served_files[_STYLE] = "".join(minify_style(sources[path]) for path in (_FIRST_SHEET, *sheets))
-    return {path: text.encode() for path, text in served_files.items()}
-
-
-def _preact() -> str:
-    """Return Preact and its hooks, without the links to source maps that are not served."""
-    scripts = [read_file(path).decode() for path in _PREACT]
-    code = "".join(script.partition("//# sourceMappingURL=")[0] for script in scripts)
-    # The hooks find Preact through `this`, which is undefined in a module.
-    return f"(function () {{\n{code}}}).call(globalThis);\n"
+    # The locales are not bundled, so that a translation needs no Node.
+    locales = f"globalThis.LANGUAGES = {_languages()};\n".encode()
+    return {
+        "app.js": locales + read_file("bundle/app.js"),
+        "app.css": read_file("bundle/app.css"),
+        "icon.svg": read_file("page/icon.svg"),
+        "tus.js": read_file("vendor/tus-js-client/tus.min.js"),  # for large uploads
+    }
 
 
 def _languages() -> str:
@@ -111,16 +92,6 @@ def _languages() -> str:
     return json.dumps(texts, ensure_ascii=False, separators=(",", ":"))
 
 
-def _walk(folder: Traversable, prefix: str) -> list[tuple[str, str]]:
-    sources = []
-    for entry in folder.iterdir():
-        if entry.is_dir():
-            sources += _walk(entry, f"{prefix}{entry.name}/")
-        elif not entry.name.endswith(".json"):  # the locales come from _languages
-            sources.append((prefix + entry.name, entry.read_text(encoding="utf-8")))
-    return sorted(sources)
-
-
 @cache
 def _version() -> str:
     return digest(b"\0".join(_files().values()))
@@ -129,5 +100,5 @@ def _version() -> str:
 @cache
 def _index() -> bytes:
     """Return index.html, with the current version in the URLs of its files."""
-    page = read_file(f"{_FOLDER}/{_INDEX}").decode()
-    return page.replace(f'"{_FOLDER}/', f'"{_FOLDER}/{_version()}/').encode()
+    page = read_file("page/index.html").decode()
+    return page.replace('"page/', f'"page/{_version()}/').encode()

@@ -54,8 +54,9 @@ interface Photo extends Partial<Pick<Api.PhotoSummary, KeptField>> {
   unkept?: boolean;
 }
 
-/** Preact's own types declare the global `preact`. */
-declare const preactHooks: typeof import("preact/hooks");
+/** The texts of each language, by its code. The API puts the files of locales/ in front of the script. */
+// biome-ignore lint/suspicious/noExplicitAny: the texts are nested JSON of any depth
+declare const LANGUAGES: Record<string, any>;
 
 /** The props of a view: the query of its route, and the segment after the view's name. */
 interface Route {

@@ -1,11 +1,5 @@
-// Preact and its hooks. The API serves them in front of this script, where they define two globals.
+// The parts of Preact that the web UI uses.
 
-export const createRef = preact.createRef;
-export const h = preact.h;
-export const render = preact.render;
-
-export const useImperativeHandle = preactHooks.useImperativeHandle;
-export const useLayoutEffect = preactHooks.useLayoutEffect;
-export const useMemo = preactHooks.useMemo;
-export const useRef = preactHooks.useRef;
-export const useState = preactHooks.useState;
+/*! Includes Preact. Copyright (c) 2015-present Jason Miller. MIT License. */
+export { createRef, h, render } from "preact";
+export { useImperativeHandle, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";

@@ -1,6 +1,5 @@
 // Translations. Each language is a file in locales/; English is the fallback.
 
-import { LANGUAGES } from "./languages.js";
 import { remember, rememberedString } from "./storage.js";
 
 const DEFAULT = "en";
