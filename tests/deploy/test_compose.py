@@ -67,7 +67,7 @@ def test_health_check_uses_a_served_route_and_port() -> None:
     for name in ROLE_SERVICES:
         http = _settings(name).http
         assert {str(http.http_port), str(http.health_port)} == IMAGE_PORTS
-        assert http.http_host == http.health_host == "0.0.0.0"  # noqa: S104  # inside a container
+        assert http.http_host == http.health_host == ("0.0.0.0",)  # noqa: S104  # inside a container
 
 
 def test_services_and_roles_correspond() -> None:

@@ -77,12 +77,12 @@ async def sharing_port(
     inherited: SharedPort | None,
 ) -> AsyncIterator[str]:
     """Serve the *inherited* port, or open a port and start the children; yield the URL."""
-    host = resources.settings.http.http_host
+    hosts = resources.settings.http.http_host
     port_number = resources.settings.http.http_port
     async with (
         nullcontext(inherited) if inherited else _running_children(resources.settings) as port,
         sharing_metrics(resources.metrics, port.mailboxes, port.index),
-        serve(port.listeners or await open_listeners(host, port_number, shared=True)) as url,
+        serve(port.listeners or await open_listeners(hosts, port_number, shared=True)) as url,
     ):
         try:
             yield url

@@ -84,7 +84,7 @@ def test_settings_are_valid_and_match_the_pod(folder: str, tmp_path: Path) -> No
         ports = {p["name"]: p["containerPort"] for p in workload.main["ports"]}
         assert ports["health"] == settings.http.health_port
         assert ports.get("http") == (settings.http.http_port if name == "api" else None)
-        assert settings.http.http_host == settings.http.health_host == "0.0.0.0"  # noqa: S104
+        assert settings.http.http_host == settings.http.health_host == ("0.0.0.0",)  # noqa: S104
         assert settings.store.storage_url == f"file://{mount_of(workload, 'photos')}"
         archive = f"file://{mount_of(workload, 'archive')}" if name == "archive" else None
         assert settings.archive.archive_url == archive

@@ -31,7 +31,7 @@ async def test_requests_are_aborted_after_the_grace_period(grace_s: float) -> No
     app.router.add_get("/", hang)
     loop = asyncio.get_running_loop()
     async with ClientSession() as http:
-        async with serving(app, "127.0.0.1", 0, grace_s) as url:
+        async with serving(app, ("127.0.0.1",), 0, grace_s) as url:
             asking = asyncio.create_task(http.get(url.replace("localhost", "127.0.0.1")))
             await taken.wait()
             app[SERVICES].background.spawn("left to be done", left_to_be_done())
@@ -56,7 +56,7 @@ async def test_request_with_a_pending_body_gets_a_response() -> None:
     app = partial_app(background=BackgroundTasks())
     app.router.add_post("/", measure)
     async with ClientSession() as http, AsyncExitStack() as stack:
-        target = await stack.enter_async_context(serving(app, "127.0.0.1", 0, 3600))
+        target = await stack.enter_async_context(serving(app, ("127.0.0.1",), 0, 3600))
         url = target.replace("localhost", "127.0.0.1")
         asking = asyncio.create_task(http.post(url, data=body()))
         await begun.wait()
@@ -81,7 +81,7 @@ async def test_connections_without_a_request_are_closed(monkeypatch: pytest.Monk
     app = partial_app(background=BackgroundTasks())
     app.router.add_get("/", response)
     request = b"GET / HTTP/1.1\r\nHost: a\r\n\r\n"
-    async with serving(app, "127.0.0.1", 0, 1) as url:
+    async with serving(app, ("127.0.0.1",), 0, 1) as url:
         used, using = await _connect(url)
         using.write(request)
         assert (await used.readuntil(b"ok")).startswith(b"HTTP/1.1 200")
@@ -109,7 +109,7 @@ async def test_refused_body_is_drained_up_to_a_limit(
     app = partial_app(background=BackgroundTasks())
     app.router.add_post("/", refuse)
     async with AsyncExitStack() as stack:
-        url = await stack.enter_async_context(serving(app, "127.0.0.1", 0, 3600))
+        url = await stack.enter_async_context(serving(app, ("127.0.0.1",), 0, 3600))
         reader, writer = await _connect(url)
         size = 2**23
         writer.write(f"POST / HTTP/1.1\r\nHost: a\r\nContent-Length: {size}\r\n\r\n".encode())

@@ -39,7 +39,7 @@ class KeylessAccess:
     *allowed* is true if the operator lets other machines call the API without a key.
     """
 
-    host: str = "127.0.0.1"
+    hosts: tuple[str, ...] = ("127.0.0.1",)
     names: HostNames = field(default_factory=HostNames)
     allowed: bool = False
     public_url: str = ""
@@ -84,11 +84,11 @@ class KeylessAccess:
 
 def keyless_access(settings: Settings, protected: ProtectedUrl) -> KeylessAccess:
     allowed = settings.access.open_to_everybody
-    host = settings.http.http_host
+    hosts = settings.http.http_host
     names = own_host_names(settings.http, local=allowed)
     public_url = settings.http.public_url.text
     return KeylessAccess(
-        host=host, names=names, allowed=allowed, public_url=public_url, protected=protected
+        hosts=hosts, names=names, allowed=allowed, public_url=public_url, protected=protected
     )
 
 
@@ -129,8 +129,8 @@ async def _refuse_protected_site_later(protected: ProtectedUrl) -> None:
 def _refuse_or_warn_if_open(keyless: KeylessAccess) -> None:
     if keyless.is_behind_proxy:
         setting = f"PHOTO_PUBLIC_URL={keyless.public_url}"
-    elif not is_loopback(keyless.host):
-        setting = f"PHOTO_HTTP_HOST={keyless.host}"
+    elif not is_loopback(keyless.hosts):
+        setting = f"PHOTO_HTTP_HOST={', '.join(keyless.hosts)}"
     else:
         return
     if not keyless.allowed:

@@ -10,7 +10,6 @@ from urllib.parse import urlsplit
 
 from photo_pipeline.runtime.http.addresses import is_ip_address
 from photo_pipeline.runtime.settings import HttpSettings
-from photo_pipeline.runtime.text.user_input import split_list
 
 _LOCAL_SUFFIXES: Final = (".local", ".internal", ".home.arpa")
 """These are reserved, so no web site can use them (RFC 6762; ICANN, July 2024; RFC 8375)."""
@@ -36,7 +35,7 @@ class HostNames:
 
 
 def own_host_names(settings: HttpSettings, *, local: bool) -> HostNames:
-    names = {name.lower() for name in split_list(settings.http_host)}
+    names = {name.lower() for name in settings.http_host}
     for url in (settings.public_url.text, *settings.allowed_origins):
         _, _, without_scheme = url.partition("://")
         names.add(_name_in(without_scheme))

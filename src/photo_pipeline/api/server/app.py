@@ -110,11 +110,15 @@ async def _cancel_picture_tasks(app: web.Application) -> None:
 
 @asynccontextmanager
 async def serving(
-    app: web.Application, host: str, port: int, grace_s: float, listeners: Sequence[socket] = ()
+    app: web.Application,
+    hosts: tuple[str, ...],
+    port: int,
+    grace_s: float,
+    listeners: Sequence[socket] = (),
 ) -> AsyncIterator[str]:
     """Serve *app* while the block runs, and yield its URL; port 0 picks a free port.
 
-    *host* may list several addresses. Pass *listeners* if their sockets are already open.
+    Pass *listeners* if their sockets are already open.
 
     At the end, refuse new connections, and give the requests and background tasks in progress
     *grace_s* seconds altogether.
@@ -133,10 +137,10 @@ async def serving(
     )
     await runner.setup()
     try:
-        bound_port = await listen(runner, host, port, listeners)
-        log.info("api.listening", host=host, port=bound_port)
+        bound_port = await listen(runner, hosts, port, listeners)
+        log.info("api.listening", host=", ".join(hosts), port=bound_port)
         async with run_in_background(connections.close_unused(runner)):
-            yield local_url(host, bound_port)
+            yield local_url(hosts, bound_port)
     finally:
         connections.stop_draining()
         with suppress(TimeoutError):

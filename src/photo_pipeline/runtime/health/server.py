@@ -63,7 +63,7 @@ def health_routes(metrics: Metrics) -> list[web.RouteDef]:
 
 @asynccontextmanager
 async def serving_probes(
-    host: str, port: int, health: Health, metrics: Metrics
+    hosts: tuple[str, ...], port: int, health: Health, metrics: Metrics
 ) -> AsyncIterator[None]:
     """Serve probes and metrics while the block runs, unless *port* is 0."""
     if not port:
@@ -77,8 +77,8 @@ async def serving_probes(
     runner = web.AppRunner(app, access_log=None)
     await runner.setup()
     try:
-        await listen(runner, host, port)
-        log.info("probes.listening", host=host, port=port)
+        await listen(runner, hosts, port)
+        log.info("probes.listening", host=", ".join(hosts), port=port)
         yield
     finally:
         await runner.cleanup()

@@ -10,15 +10,17 @@ from aiohttp import web
 from photo_pipeline.runtime.http.addresses import each_address
 
 
-async def open_listeners(host: str, port: int, *, shared: bool = False) -> list[socket.socket]:
-    """Return sockets that listen at all addresses of *host*; port 0 picks a free one.
+async def open_listeners(
+    hosts: tuple[str, ...], port: int, *, shared: bool = False
+) -> list[socket.socket]:
+    """Return sockets that listen at all addresses of *hosts*; port 0 picks a free one.
 
     The kernel distributes connections among all *shared* sockets of a port.
     """
     loop = asyncio.get_running_loop()
     listeners = []
     with ExitStack() as close_on_error:
-        for address in each_address(host):
+        for address in each_address(hosts):
             # Let a temporary server bind the sockets, because asyncio resolves names and skips
             # unavailable address families. It closes its sockets on exit, so keep duplicates.
             async with await loop.create_server(
@@ -34,10 +36,13 @@ async def open_listeners(host: str, port: int, *, shared: bool = False) -> list[
 
 
 async def listen(
-    runner: web.BaseRunner, host: str, port: int, listeners: Sequence[socket.socket] = ()
+    runner: web.BaseRunner,
+    hosts: tuple[str, ...],
+    port: int,
+    listeners: Sequence[socket.socket] = (),
 ) -> int:
-    """Serve *runner* on *listeners*, or on new sockets for *host*; return the port."""
-    listeners = listeners or await open_listeners(host, port)
+    """Serve *runner* on *listeners*, or on new sockets for *hosts*; return the port."""
+    listeners = listeners or await open_listeners(hosts, port)
     for listener in listeners:
         await web.SockSite(runner, listener).start()
     return _port_of(listeners[0])

@@ -88,8 +88,8 @@ Phrases = Annotated[tuple[str, ...], _from_text(split_phrases)]
 Secrets = Annotated[tuple[Annotated[SecretStr, Field(min_length=16)], ...], _from_text(split_list)]
 Networks = Annotated[tuple[IPv4Network | IPv6Network, ...], _from_text(split_list)]
 Hosts = Annotated[
-    str,  # the list stays a string, because the setting was a single host in 0.1.0
-    AfterValidator(lambda text: ", ".join(host.strip("[]") for host in split_list(text))),
+    Names,
+    AfterValidator(lambda hosts: tuple(host.strip("[]") for host in hosts)),
     _check(bool, "must name an address, such as 127.0.0.1 or 0.0.0.0"),
 ]
 

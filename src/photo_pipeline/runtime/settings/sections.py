@@ -107,7 +107,7 @@ class HttpSettings(Section):
 
     url: str | None = None
     """The URL of the service, for commands that call it, such as `submit`."""
-    http_host: Hosts = "127.0.0.1"
+    http_host: Hosts = ("127.0.0.1",)
     """A list of IP addresses to listen on. Containers use `0.0.0.0`, and `::` means all IPv6 and
     IPv4 addresses. To listen on a non-loopback address, the API needs keys or
     `PHOTO_OPEN_TO_EVERYBODY`.
@@ -118,7 +118,7 @@ class HttpSettings(Section):
     """The number of API processes that share the port; each can use one CPU core. Each needs its
     own memory, and has its own `PHOTO_MAX_UPLOADS`. Other roles run only once. See
     docs/operations/running.md."""
-    health_host: Hosts = "127.0.0.1"
+    health_host: Hosts = ("127.0.0.1",)
     """A list of IP addresses on which ``PHOTO_HEALTH_PORT`` listens. Containers use `0.0.0.0`."""
     health_port: int = Field(0, ge=0, le=65_535)
     """The port for probes and metrics, in any role. 0 turns it off."""

@@ -15,7 +15,7 @@ from photo_pipeline.storage.mongo.installation.protected_url import ProtectedUrl
 
 async def check_access(settings: Settings) -> Finding:
     """Load the access settings as the API does; raise SettingsError if it would not start."""
-    host = settings.http.http_host
+    hosts = settings.http.http_host
     async with open_database(settings.store.mongo_url) as database:
         protected = ProtectedUrl()
         with suppress(StoreUnavailableError):  # the check of MongoDB reports that
@@ -25,9 +25,9 @@ async def check_access(settings: Settings) -> Finding:
             pass  # opening validates the settings
     if access.enabled:
         return ok("callers must have a key, or sign in through a proxy")
-    if is_loopback(host) and not keyless.is_behind_proxy:
+    if is_loopback(hosts) and not keyless.is_behind_proxy:
         return ok("open to everybody on this machine")
-    place = keyless.public_url if keyless.is_behind_proxy else host
+    place = keyless.public_url if keyless.is_behind_proxy else ", ".join(hosts)
     return warning(
         f"anyone who can reach {place} can delete photos",
         "set PHOTO_API_KEYS_FILE, see `photo-pipeline key --help`",

@@ -71,7 +71,7 @@ def access() -> AccessControl:
 @pytest.fixture
 async def api(world: World, access: AccessControl) -> AsyncIterator[Api]:
     async with (
-        serving(api_over(world, access=access), "127.0.0.1", 0, 1) as url,
+        serving(api_over(world, access=access), ("127.0.0.1",), 0, 1) as url,
         aiohttp.ClientSession(cookie_jar=aiohttp.DummyCookieJar(), headers=UNCOMPRESSED) as http,
     ):
         yield Api(http, url)

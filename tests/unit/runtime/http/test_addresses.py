@@ -50,7 +50,7 @@ async def test_server_listens_on_each_address(typed: str, reachable: list[str], 
 
 def test_an_address_of_another_machine_is_an_error() -> None:
     with pytest.raises(OSError, match="set PHOTO_HEALTH_HOST or PHOTO_HEALTH_PORT"):
-        check_port("127.0.0.1, 192.0.2.1", _free_port(), "PHOTO_HEALTH_PORT")
+        check_port(("127.0.0.1", "192.0.2.1"), _free_port(), "PHOTO_HEALTH_PORT")
 
 
 def _free_port() -> int:
