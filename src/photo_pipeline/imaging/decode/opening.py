@@ -1,6 +1,6 @@
 """Decode a file into an upright picture in sRGB or Display P3."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import partial
@@ -78,9 +78,15 @@ def open_noted(
     Refuses a truncated file, even if its decoder fills in the missing pixels. A JPEG that lacks
     at most its last few blocks is accepted. *box* applies after the *edit*.
     """
-    return _open_or_complete(
-        data, box, tolerance, edit, strict=True, first_frame=first_frame, wide_gamut=wide_gamut
+    decode = partial(
+        _open,
+        box=box,
+        tolerance=tolerance,
+        edit=edit,
+        first_frame=first_frame,
+        wide_gamut=wide_gamut,
     )
+    return _open_or_complete(data, decode, strict=True)
 
 
 def open_upright(
@@ -113,25 +119,16 @@ def open_stored(
 
     With *wide_gamut*, a picture whose profile has colours that sRGB lacks is in Display P3.
     """
-    return _open_or_complete(
-        data, box, tolerance, None, strict=False, first_frame=first_frame, wide_gamut=wide_gamut
+    decode = partial(
+        _open, box=box, tolerance=tolerance, first_frame=first_frame, wide_gamut=wide_gamut
     )
+    return _open_or_complete(data, decode, strict=False)
 
 
-def _open_or_complete(
-    data: bytes,
-    box: int | None,
-    tolerance: float,
-    edit: PhotoEdit | None,
-    *,
-    strict: bool,
-    wide_gamut: bool,
-    first_frame: bool,
-) -> Opened:
-    """Call ``_open``, and again with an end marker for a JPEG that lacks only its last bytes."""
-    decode = partial(_open, box=box, tolerance=tolerance, edit=edit, wide_gamut=wide_gamut)
+def _open_or_complete(data: bytes, decode: Callable[..., Opened], *, strict: bool) -> Opened:
+    """Call *decode*, and again with an end marker for a JPEG that lacks only its last bytes."""
     try:
-        return decode(data, strict=strict, first_frame=first_frame)
+        return decode(data, strict=strict)
     except UnreadableImageError:
         if not _is_nearly_whole_jpeg(data):
             raise
@@ -144,11 +141,11 @@ def _open(
     data: bytes,
     box: int | None,
     tolerance: float,
-    edit: PhotoEdit | None,
+    edit: PhotoEdit | None = None,
     *,
     strict: bool,
     wide_gamut: bool,
-    first_frame: bool = False,
+    first_frame: bool,
 ) -> Opened:
     source = reopened(data)
     covered = _covered_areas(source, edit)
