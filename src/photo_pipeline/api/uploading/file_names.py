@@ -1,6 +1,7 @@
 """Decode the names of uploaded files, in whichever way the client has encoded them.
 
 Browsers and curl send raw UTF-8 (RFC 7578). Other clients use MIME or percent-encoding.
+The parameter ``filename*`` is ignored: RFC 7578 forbids it, and .NET sends ``filename`` as well.
 """
 
 import re
@@ -20,25 +21,13 @@ _ENCODED_WORDS: Final = re.compile(rf"{_WORD}(?:\s+{_WORD})*", re.ASCII)
 _URI_COMPONENT: Final = re.compile(r"(?:[\w.!~*'()-]|%[0-9A-Fa-f]{2})+", re.ASCII)
 
 
-def decode_file_name(name: str, extended: str = "") -> str:
-    """Return the name in the parameters ``filename`` and ``filename*`` of a part.
+def decode_file_name(name: str) -> str:
+    """Return the name in the parameter ``filename`` of a part.
 
     *name* has surrogate escapes in place of bytes that are not UTF-8.
     """
-    if decoded := _extended_value(extended):
-        return decoded
     name = guess_text(name.encode(errors="surrogateescape"))
     return _encoded_words(name) or _uri_component(name) or name
-
-
-def _extended_value(value: str) -> str | None:
-    """Decode ``UTF-8''%E6%97%A5`` (RFC 8187)."""
-    charset, _, rest = value.partition("'")
-    _language, _, text = rest.partition("'")
-    try:
-        return unquote(text, charset, "strict")
-    except (LookupError, ValueError):  # unknown charset, or bytes that are invalid in it
-        return None
 
 
 def _encoded_words(name: str) -> str | None:

@@ -1,31 +1,39 @@
 """Read the parts of a multipart/form-data body (RFC 7578) while it arrives.
 
+python-multipart parses the bytes. This module turns its callbacks into parts that can be awaited.
 Chunks are passed on as the network delivers them, so hardly a byte of a photo is copied here.
 
-The library ``multipart`` (2.0) does not replace this reader. It refuses spaces after a boundary
-(RFC 2046) and parts with a wrong Content-Length (RFC 7578: ignore it), cuts unquoted file names at
-a space, and keeps reading after the last boundary for as long as a client sends.
+aiohttp's own reader loses a part whose file is called ``a;b;c.jpg``, and fails on the field
+``_charset_``.
 """
 
 import asyncio
-import re
+from collections import deque
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
+from enum import Enum, auto
 from typing import Final
+
+from python_multipart import MultipartParser
+from python_multipart.exceptions import FormParserError
+from python_multipart.multipart import parse_options_header
 
 from photo_pipeline.api.uploading.file_names import decode_file_name
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.errors import InvalidRequestError
 
 STALL_S: Final = 60.0  # a client that sends nothing for this long has disconnected
-HEADER_BYTES: Final = 16 * 1024  # per part; browsers send about 200
-MAX_BOUNDARY_LENGTH: Final = 70  # characters (RFC 2046, 5.1.1)
+MAX_HEADER_BYTES: Final = 16 * 1024  # per header of a part; browsers send about 100
+MAX_FRAMING_BYTES: Final = 64 * 1024
+"""All bytes of a body that are not the content of a part. The parser itself would skip a preamble,
+or spaces after a boundary, for as long as a client sends."""
 
-_CRLF: Final = b"\r\n"
-_FOLD: Final = re.compile(rb"\r\n[ \t]+")  # a header that continues on the next line
-# Matches a header parameter. The groups are its name, a quoted value and a bare value.
-_PARAMETER: Final = re.compile(r';\s*([^\s;=]+)\s*=\s*(?:"((?:\\.|[^"\\])*)"|([^;]*))')
-_ESCAPED: Final = re.compile(r'\\(["\\])')  # other backslashes are literal, as in a Windows path
+_Headers = dict[bytes, bytes]  # by lower-case name
+
+
+class _EndOf(Enum):
+    PART = auto()
+    BODY = auto()
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,92 +49,113 @@ class MultipartReader:
     """Reads a body part by part; raises InvalidRequestError, or TimeoutError after STALL_S."""
 
     def __init__(self, content_type: str, body: Body) -> None:
-        boundary = _parameters(content_type).get("boundary", "")
-        if not 1 <= len(boundary) <= MAX_BOUNDARY_LENGTH:
-            raise InvalidRequestError("the Content-Type has no valid boundary")
-        self._delimiter = _CRLF + b"--" + boundary.encode(errors="surrogateescape")
         self._body = body
-        self._started = False
-        self._has_received = False
-        self._buffer = _CRLF  # lets the delimiter match a boundary at the very start of the body
+        self._received_bytes = 0
+        self._parsed = _ParsedItems()
+        self._parser = _new_parser(content_type, self._parsed)
 
     async def next(self) -> Part | None:
         """Return the next part, or None after the last one."""
-        if not self._started:
-            self._started = True
-            await self._read_until(self._delimiter)  # skip the preamble
-        while len(self._buffer) < len(b"--"):
-            await self._receive()
-        if self._buffer.startswith(b"--"):  # these two characters follow the last boundary
-            return None
-        headers = await self._read_headers()
-        if headers.get("content-type", "").lower().startswith("multipart/"):
+        while (item := await self._next_item()) is not _EndOf.BODY:
+            if isinstance(item, dict):
+                return self._part(item)
+        return None
+
+    def _part(self, headers: _Headers) -> Part:
+        if headers.get(b"content-type", b"").lower().startswith(b"multipart/"):
             raise InvalidRequestError("nested multipart is not supported")
-        disposition = _parameters(headers.get("content-disposition", ""))
-        filename = decode_file_name(
-            disposition.get("filename", ""), disposition.get("filename*", "")
-        )
-        return Part(name=disposition.get("name", ""), filename=filename, chunks=self._chunks())
-
-    async def _read_headers(self) -> dict[str, str]:
-        """Read the headers that follow a boundary, and return them by lower-case name."""
-        folded_head = await self._read_until(2 * _CRLF)
-        head = _FOLD.sub(b" ", folded_head)
-        padding, *lines = head.split(_CRLF)  # padding is the rest of the boundary's line
-        if padding.strip():
-            raise InvalidRequestError("malformed multipart body: wrong boundary")
-        headers = {}
-        for line in lines:
-            name, _, value = line.decode(errors="surrogateescape").partition(":")
-            headers[name.lower()] = value.strip()
-        return headers
-
-    async def _read_until(self, terminator: bytes) -> bytes:
-        """Return the text before *terminator*, and skip *terminator*."""
-        terminator_at = self._buffer.find(terminator)
-        while terminator_at < 0 and len(self._buffer) <= HEADER_BYTES:
-            await self._receive()
-            terminator_at = self._buffer.find(terminator)
-        if not 0 <= terminator_at <= HEADER_BYTES:
-            raise InvalidRequestError("malformed multipart body: no boundary or no end of headers")
-        return self._take(terminator_at, skip=len(terminator))
+        _, parameters = parse_options_header(headers.get(b"content-disposition"))
+        name = parameters.get(b"name", b"").decode(errors="surrogateescape")
+        filename = parameters.get(b"filename", b"").decode(errors="surrogateescape")
+        return Part(name, decode_file_name(filename), self._chunks())
 
     async def _chunks(self) -> AsyncIterator[bytes]:
-        """Yield the bytes before the next boundary, and skip the boundary."""
-        delimiter = self._delimiter
-        while (delimiter_at := self._buffer.find(delimiter)) < 0:
-            # The buffer may end with the start of a delimiter. Keep those bytes until more arrive.
-            max_tail_bytes = len(delimiter) - 1
-            tail_at = self._buffer.rfind(b"\r", -max_tail_bytes)
-            may_be_delimiter = tail_at >= 0 and delimiter.startswith(self._buffer[tail_at:])
-            safe_size = tail_at if may_be_delimiter else len(self._buffer)
-            if safe_size:
-                yield self._take(safe_size)
-            await self._receive()
-        if chunk := self._take(delimiter_at, skip=len(delimiter)):
-            yield chunk
+        while isinstance(item := await self._next_item(), bytes):
+            yield item
 
-    def _take(self, size: int, skip: int = 0) -> bytes:
-        data = self._buffer[:size]
-        self._buffer = self._buffer[size + skip :]
+    async def _next_item(self) -> _Headers | bytes | _EndOf:
+        while not self._parsed.items:
+            self._parse(await self._receive())
+        return self._parsed.items.popleft()
+
+    async def _receive(self) -> bytes:
+        data = self._body.read_nowait()
+        if not data:
+            async with asyncio.timeout(STALL_S):
+                data = await self._body.readany()
+        if not data and not self._received_bytes:
+            raise InvalidRequestError("the body is empty; send the form again, with the photo")
+        if not data:
+            raise InvalidRequestError("malformed multipart body: the last boundary is missing")
+        self._received_bytes += len(data)
         return data
 
-    async def _receive(self) -> None:
-        received = self._body.read_nowait()
-        if not received:
-            async with asyncio.timeout(STALL_S):
-                received = await self._body.readany()
-        if not received and not self._has_received:
-            raise InvalidRequestError("the body is empty; send the form again, with the photo")
-        if not received:
-            raise InvalidRequestError("malformed multipart body: the last boundary is missing")
-        self._has_received = True
-        self._buffer = self._buffer + received if self._buffer else received
+    def _parse(self, data: bytes) -> None:
+        try:
+            self._parser.write(data)
+        except FormParserError as error:
+            raise InvalidRequestError(f"malformed multipart body: {error}") from None
+        if self._received_bytes - self._parsed.content_bytes > MAX_FRAMING_BYTES:
+            raise InvalidRequestError(
+                f"malformed multipart body: more than {MAX_FRAMING_BYTES} bytes are not the "
+                "content of a part; check the boundary in Content-Type"
+            )
 
 
-def _parameters(header: str) -> dict[str, str]:
-    """Return the parameters of a header (RFC 9110, 5.6.6) by lower-case name."""
-    return {
-        name.lower(): _ESCAPED.sub(r"\1", quoted) or bare.strip()
-        for name, quoted, bare in _PARAMETER.findall(header)
-    }
+class _ParsedItems:
+    """Queues what the parser reports: for each part its headers, its chunks, and its end."""
+
+    def __init__(self) -> None:
+        self.items = deque[_Headers | bytes | _EndOf]()
+        self.content_bytes = 0
+        self._headers: _Headers = {}
+        self._name = b""  # of the current header, which may arrive in pieces
+        self._value = b""
+
+    def on_header_field(self, data: bytes, start: int, end: int) -> None:
+        self._name += data[start:end]
+
+    def on_header_value(self, data: bytes, start: int, end: int) -> None:
+        self._value += data[start:end]
+
+    def on_header_end(self) -> None:
+        self._headers[self._name.lower()] = self._value.strip()
+        self._name = b""
+        self._value = b""
+
+    def on_headers_finished(self) -> None:
+        self.items.append(self._headers)
+        self._headers = {}
+
+    def on_part_data(self, data: bytes, start: int, end: int) -> None:
+        self.items.append(data[start:end])
+        self.content_bytes += end - start
+
+    def on_part_end(self) -> None:
+        self.items.append(_EndOf.PART)
+
+    def on_end(self) -> None:
+        self.items.append(_EndOf.BODY)
+
+
+def _new_parser(content_type: str, parsed: _ParsedItems) -> MultipartParser:
+    _, parameters = parse_options_header(content_type.encode(errors="surrogateescape"))
+    boundary = parameters.get(b"boundary")
+    if not boundary:
+        raise InvalidRequestError("the Content-Type has no boundary")
+    try:
+        return MultipartParser(
+            boundary,
+            {
+                "on_header_field": parsed.on_header_field,
+                "on_header_value": parsed.on_header_value,
+                "on_header_end": parsed.on_header_end,
+                "on_headers_finished": parsed.on_headers_finished,
+                "on_part_data": parsed.on_part_data,
+                "on_part_end": parsed.on_part_end,
+                "on_end": parsed.on_end,
+            },
+            max_header_size=MAX_HEADER_BYTES,
+        )
+    except FormParserError as error:
+        raise InvalidRequestError(f"the Content-Type has no valid boundary: {error}") from None

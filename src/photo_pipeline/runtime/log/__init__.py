@@ -81,6 +81,8 @@ def set_up_logging(settings: ProcessSettings, *, plain: bool = False) -> None:
         logging.getLogger(noisy).setLevel(logging.CRITICAL)
     # Its warnings can quote a response with credentials; storage/s3/credentials.py logs the reason.
     logging.getLogger("botocore").setLevel(logging.CRITICAL)
+    # It warns of each malformed upload, which is the client's mistake and gets a 400.
+    logging.getLogger("python_multipart").setLevel(logging.ERROR)
     for chatty in ("httpx2", "pymongo"):
         logging.getLogger(chatty).setLevel(logging.WARNING)
     logging.getLogger("aiohttp.server").addFilter(_unless_bad_request)
