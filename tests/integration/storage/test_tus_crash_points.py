@@ -13,11 +13,12 @@ from aiohttp import StreamReader, web
 from aiohttp.test_utils import make_mocked_request
 
 from photo_pipeline.api.access.caller import ANYBODY
-from photo_pipeline.api.access.control import _CALLER
+from photo_pipeline.api.access.control import _CALLER, _RECEIVED_AT
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.endpoints.uploads import tus
 from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.api.uploading import appending, incoming
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo.access.resumable_uploads import MongoResumableUploads
 from photo_pipeline.storage.mongo.client import Database
 from support.api import PHOTO, api_over
@@ -57,6 +58,7 @@ class Service:
             endpoint.method, "/", headers, app=app, payload=body, match_info={"id": self.id}
         )
         request[_CALLER] = ANYBODY
+        request[_RECEIVED_AT] = utc_now()
         try:
             response = await endpoint.handler(request)
             self.status = response.status

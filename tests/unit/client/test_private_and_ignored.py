@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from aiohttp import ClientSession
 
-from photo_pipeline.api.uploading import acceptance, form
+from photo_pipeline.api.uploading import form, form_upload
 from photo_pipeline.client import Client, SyncClient
 from support.api import PHOTO, api_over
 from support.pipeline import World
@@ -71,7 +71,7 @@ async def test_ignored_private_causes_a_warning_that_names_the_public_photo(
 ) -> None:
     other_fields = tuple(name for name in form.Form.lenient_fields if name != "private")
     monkeypatch.setattr(form.Form, "lenient_fields", other_fields)
-    monkeypatch.setattr(acceptance, "refuse_ignored_privacy", lambda *_: None)
+    monkeypatch.setattr(form_upload, "refuse_ignored_privacy", lambda *_: None)
     with pytest.warns(UserWarning, match="is NOT private.*unknown field") as warned:
         uploaded = await new_client(url).upload(PHOTO, private=True)
     assert uploaded.id in str(warned[0].message)

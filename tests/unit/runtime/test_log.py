@@ -16,6 +16,8 @@ from types import SimpleNamespace
 
 import pytest
 import structlog
+from python_multipart import MultipartParser
+from python_multipart.exceptions import FormParserError
 
 from photo_pipeline.runtime.log import output as log_output
 from photo_pipeline.runtime.log import set_up_logging
@@ -51,6 +53,13 @@ def test_a_traceback_shows_no_local_variable(
     output = capsys.readouterr().err
     assert password not in output
     assert output.count("ZeroDivisionError") >= 2
+
+
+def test_a_malformed_upload_is_not_logged(capsys: pytest.CaptureFixture[str]) -> None:
+    set_up_logging(ProcessSettings(log_format="json"))
+    with pytest.raises(FormParserError):
+        MultipartParser("b").write(b"--other")
+    assert capsys.readouterr().err == ""
 
 
 def test_plain_log_has_sentences(capsys: pytest.CaptureFixture[str]) -> None:

@@ -1,1 +1,1 @@
-"""Receive an upload: admission, multipart, form fields, idempotency."""
+"""Receive an upload: ``form_upload`` and ``appending`` read it, and ``acceptance`` stores it."""

@@ -17,9 +17,9 @@ from aiohttp import web
 
 from photo_pipeline import errors
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.owner_limits import DailyRun
-from photo_pipeline.api.uploading.acceptance import accept_assembled, check_limits
+from photo_pipeline.api.uploading.acceptance import Arrival, ChosenId, accept
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
+from photo_pipeline.api.uploading.checks import check_file, check_limits
 from photo_pipeline.api.uploading.form import Form
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.api.uploading.multipart import STALL_S
@@ -181,16 +181,18 @@ class Appender:
 
     async def _accept(self, sender: Sender) -> None:
         # Check daily limits first, or each refused request of one byte would copy the whole file.
-        run = DailyRun(self._services, sender.owner)
-        await check_limits(sender, run, owner=None, size=0)
-        async with self._blobs.upload() as file:
+        await check_limits(self._services, sender, owner=None, size=0)
+        async with self._blobs.upload() as assembled:
             for key in self.upload.parts:
                 async with aclosing(self._blobs.stream(key)) as chunks:
                     async for chunk in chunks:
-                        await file.write(chunk)
-            await file.write(self._last_byte)
+                        await assembled.write(chunk)
+            await assembled.write(self._last_byte)
+            arrival = Arrival.of_request(self._request)
             form = Form(**self.upload.form)
-            await accept_assembled(self._request, self.upload.id, form, file)
+            file = await check_file(self._services, sender, form, assembled)
+            photo_id = ChosenId(self.upload.id, is_early=True, allows_replay=True)
+            await accept(arrival, sender, form, file, photo_id)
 
 
 async def _receive(body: Body) -> bytes:

@@ -24,12 +24,14 @@ class Sender:
     """The API key or person that uploads.
 
     ``name`` stays the same when a key is replaced, and is "" without access control. For an upload
-    with a token, ``name`` is the issuer of the token, and ``owner`` is its end user.
+    with a token, ``name`` is the issuer of the token, and ``owner`` is its end user. ``url_owner``
+    is the owner for whom an upload URL was created.
     """
 
     name: str = ""
     limits: KeyLimits = UNLIMITED
     owner: str | None = None
+    url_owner: str | None = None
 
     @classmethod
     def of_caller(cls, caller: Caller) -> Self:
@@ -41,12 +43,17 @@ class Sender:
     @classmethod
     def of_upload_url(cls, url: StoredUploadUrl) -> Self:
         """Return the sender who created *url*; the preset was already checked at that time."""
-        return cls(url.sender, KeyLimits(max_per_day=url.max_per_day))
+        return cls(url.sender, KeyLimits(max_per_day=url.max_per_day), url_owner=url.owner)
 
     @property
     def shown_name(self) -> str | None:
         """The display name of the key or person, None without access control."""
         return self.name.removeprefix(_PERSON) or None
+
+    @property
+    def limited_owner(self) -> str | None:
+        """The owner whose daily limit applies. None for a key, even if its form names an owner."""
+        return self.owner or self.url_owner
 
     @property
     def slot_holder(self) -> str:

@@ -9,7 +9,11 @@ import pytest
 from aiohttp import FormData, StreamReader
 
 from photo_pipeline.api.uploading import multipart
-from photo_pipeline.api.uploading.multipart import HEADER_BYTES, MultipartReader
+from photo_pipeline.api.uploading.multipart import (
+    MAX_FRAMING_BYTES,
+    MAX_HEADER_BYTES,
+    MultipartReader,
+)
 from photo_pipeline.errors import InvalidRequestError
 
 FORM = "multipart/form-data; boundary=bound"
@@ -47,9 +51,11 @@ async def _read(
 
 
 def _nasty(rng: random.Random) -> bytes:
-    while LIMIT in (data := b"".join(rng.choices(NASTY, k=rng.randrange(60)))):
-        pass
-    return data
+    """Return content in which no line begins with the boundary, as RFC 2046 demands."""
+    while True:
+        data = b"".join(rng.choices(NASTY, k=rng.randrange(60)))
+        if LIMIT not in b"\r\n" + data:
+            return data
 
 
 @pytest.mark.parametrize("seed", range(100))
@@ -84,11 +90,16 @@ async def test_file_names_as_clients_write_them() -> None:
         (b'filename="\xe6\x97\xa5\xe6\x9c\xac.jpg"', "日本.jpg"),
         (b"filename=plain.jpg", "plain.jpg"),
         (b"\tfilename=my photo.jpg;", "my photo.jpg"),
-        (b"filename*=UTF-8''%E6%97%A5.jpg; filename=\"x.jpg\"", "日.jpg"),
-        (b"filename*=none''%E6; filename=\"x.jpg\"", "x.jpg"),
+        (b"filename*=UTF-8''%E6%97%A5.jpg; filename=\"x.jpg\"", "x.jpg"),
+        (
+            b"filename=\"=?utf-8?B?5pelLmpwZw==?=\"; filename*=utf-8''%E6%97%A5.jpg",
+            "日.jpg",
+        ),  # .NET
+        (b'filename="a;b;c.jpg"', "a;b;c.jpg"),
+        ('filename="写真表"'.encode("cp932"), "写真表"),  # the last byte is a backslash
         (b'filename="Paris; day 2; \\"noon\\".jpg"; size=1', 'Paris; day 2; "noon".jpg'),
-        (b'filename="C:\\photos\\a.jpg"', "C:\\photos\\a.jpg"),
-        (b'\r\n filename="folded.jpg"', "folded.jpg"),
+        (b'filename="C:\\photos\\a.jpg"', "a.jpg"),
+        (b'filename="photos\\a.jpg"', "photos\\a.jpg"),
         (b'size="1"', ""),
     ):
         head = b"content-DISPOSITION: form-data; name=file; " + parameters + b"\r\n\r\n"
@@ -160,9 +171,13 @@ async def test_a_form_of_another_library_is_read() -> None:
         b"--bound\r\n" + HEAD + b"no end",
         b"--bound\r\n" + HEAD + b"half a boundary\r\n--bou",
         b"--bound\r\nContent-Type: multipart/mixed; boundary=c\r\n\r\n--c--\r\n--bound--",
-        b"--bound\r\nX: " + b"x" * HEADER_BYTES + b"\r\n\r\n--bound--",
-        b"x" * HEADER_BYTES + b"x--bound--",
+        b"--bound\r\nX: " + b"x" * MAX_HEADER_BYTES + b"\r\n\r\n--bound--",
+        b"--bound\r\n" + b"X: x\r\n" * 100 + HEAD + LIMIT + b"--",
+        b"--bound\r\nX: folded\r\n line\r\n" + HEAD + LIMIT + b"--",
+        b"--bound\n" + HEAD + LIMIT + b"--",
+        b"preamble--bound--",
     ],
+    ids=lambda body: repr(body[:40]),
 )
 async def test_a_malformed_body_is_refused(body: bytes) -> None:
     with pytest.raises(InvalidRequestError):
@@ -170,10 +185,27 @@ async def test_a_malformed_body_is_refused(body: bytes) -> None:
 
 
 @pytest.mark.parametrize(
-    "boundary", ["", "; boundary=", "; boundary=" + "b" * 71, "; boundary*=a''b; boundary*0=b"]
+    ("start", "filler"),
+    [(b"", b"x"), (b"", b"\r\n"), (b"--bound", b" "), (b"--bound\r\n" + HEAD + LIMIT, b" ")],
+    ids=["preamble", "empty-lines", "first-padding", "later-padding"],
+)
+async def test_endless_bytes_outside_the_parts_are_refused(start: bytes, filler: bytes) -> None:
+    """No limit on a file or a field counts them."""
+    with pytest.raises(InvalidRequestError, match="not the content of a part"):
+        await _read(start + filler, filler * MAX_FRAMING_BYTES)
+
+
+async def test_a_boundary_may_have_any_bytes() -> None:
+    body = "--日".encode() + b"\xff\r\n" + HEAD + "x\r\n--日".encode() + b"\xff--"
+    content_type = "multipart/form-data; boundary=日\udcff"  # as aiohttp decodes a header
+    assert await _read(body, content_type=content_type) == [("file", "a.jpg", b"x")]
+
+
+@pytest.mark.parametrize(
+    "boundary", ["", "; boundary=", "; boundary=" + "b" * 300, "; boundary*=a''b; boundary*0=b"]
 )
 async def test_a_content_type_without_a_valid_boundary_is_refused(boundary: str) -> None:
-    with pytest.raises(InvalidRequestError):
+    with pytest.raises(InvalidRequestError, match="the Content-Type has no"):
         await _read(LIMIT + b"--", content_type=f"multipart/form-data{boundary}")
 
 

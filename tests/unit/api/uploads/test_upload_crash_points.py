@@ -9,10 +9,11 @@ from aiohttp import StreamReader, web
 from aiohttp.test_utils import make_mocked_request
 
 from photo_pipeline.api.access.caller import ANYBODY
-from photo_pipeline.api.access.control import _CALLER
+from photo_pipeline.api.access.control import _CALLER, _RECEIVED_AT
 from photo_pipeline.api.endpoints.uploads.photos import upload_photo
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.runs import Accepted
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.reconcile.outbox import MIN_AGE_S, flush_outbox
@@ -59,6 +60,7 @@ class Service:
             "POST", "/upload/", headers, app=app, payload=body, **CONNECTION
         )
         request[_CALLER] = ANYBODY
+        request[_RECEIVED_AT] = utc_now()
         return request
 
     async def recover(self) -> None:

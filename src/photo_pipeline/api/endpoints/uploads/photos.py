@@ -17,7 +17,7 @@ from photo_pipeline.api.endpoints.uploads.description import (
     form_body,
 )
 from photo_pipeline.api.services.runs import Accepted, accepted_response
-from photo_pipeline.api.uploading.acceptance import accept
+from photo_pipeline.api.uploading.form_upload import receive_form
 from photo_pipeline.api.uploading.idempotency import KEY, REPLAYED
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.presets.metadata import SENT as TEXT_FIELDS
@@ -28,7 +28,7 @@ from photo_pipeline.domain.values.pictures.formats import SUPPORTED
 async def upload_photo(request: web.Request) -> web.Response:
     """Upload a photo."""
     sender = Sender.of_caller(caller_of(request))
-    return await accept(request, partial(accepted_response, request), sender)
+    return await receive_form(request, partial(accepted_response, request), sender)
 
 
 API_DOCS[upload_photo] = EndpointDoc(

@@ -18,13 +18,9 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.uploads.description import REFUSALS, form_body
 from photo_pipeline.api.http.revisions import require_match
 from photo_pipeline.api.services import SERVICES, runs
-from photo_pipeline.api.services.owner_limits import DailyRun, update_within_limits
-from photo_pipeline.api.uploading.acceptance import (
-    accept_file,
-    check_limits,
-    preset_for_replacement,
-)
+from photo_pipeline.api.services.owner_limits import update_within_limits
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
+from photo_pipeline.api.uploading.checks import check_file, check_limits, preset_for_replacement
 from photo_pipeline.api.uploading.form import (
     KEEP_TEXTS,
     PRESET,
@@ -66,7 +62,7 @@ async def replace_original(request: web.Request) -> web.Response:
     replacing.require_replaceable(photo)
     reprocessing.require_finished(photo)
     # Check only the daily limits. The owner's quota is checked once the file's size is known.
-    await check_limits(sender, DailyRun(services, sender.owner), owner=None, size=0)
+    await check_limits(services, sender, owner=None, size=0)
     form = ReplacementForm()
     try:
         candidate = await _receive(request, photo, form, sender)
@@ -107,8 +103,8 @@ async def _receive(
                 "the field 'private' would be ignored, and the new file would be public; first "
                 'send {"private": true} to PATCH /photos/{id}'
             )
-        without_fields = Form(filename=form.filename)
-        file = await accept_file(services, sender, without_fields, upload, replaces=photo)
+        fixed_fields = Form(filename=form.filename)  # gets only what the caller's token fixes
+        file = await check_file(services, sender, fixed_fields, upload, replaces=photo)
         if not photo.private:
             named = [*form.ignored_presets, NamedPreset(PRESET, form.preset or file.preset.name)]
             refuse_ignored_presets(named, file.preset, remedy=_HOW_TO_CHANGE_PRESET)
@@ -125,7 +121,7 @@ async def _receive(
         width=file.probed.width,
         height=file.probed.height,
         decoder_version=DecoderVersion.CURRENT,
-        fixed_texts=file.form.texts,
+        fixed_texts=fixed_fields.texts,
         keep_texts=form.keep_texts,
         preset=file.preset,
         pipeline=pipeline,

@@ -24,13 +24,10 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.uploads.description import REFUSALS
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.owner_limits import DailyRun
-from photo_pipeline.api.uploading.acceptance import (
-    check_limits,
-    counting_refusals,
-    preset_for_upload,
-)
+from photo_pipeline.api.uploading.acceptance import counting_refusals
 from photo_pipeline.api.uploading.admission import UPLOAD_LIMITER
 from photo_pipeline.api.uploading.appending import Appender
+from photo_pipeline.api.uploading.checks import check_limits, preset_for_upload
 from photo_pipeline.api.uploading.fixed_fields import apply_fixed_fields
 from photo_pipeline.api.uploading.form import (
     Form,
@@ -76,7 +73,7 @@ async def describe_tus(request: web.Request) -> web.Response:
 async def create_resumable_upload(request: web.Request) -> web.Response:
     """Begin a resumable upload."""
     services = request.app[SERVICES]
-    with counting_refusals(request):
+    with counting_refusals(services):
         _require_version(request)
         length = _read_length(request)
         form = await read_tus_metadata(request.headers.get("Upload-Metadata", ""))
@@ -121,14 +118,13 @@ async def _new_upload(request: web.Request, length: int, form: Form) -> Resumabl
     services = request.app[SERVICES]
     caller = caller_of(request)
     sender = Sender.of_caller(caller)
-    # Refuse early what ``accept_file`` would refuse after the last byte.
+    # Refuse early what ``check_file`` would refuse after the last byte.
     apply_fixed_fields(form)
     preset = await preset_for_upload(services, sender, form)
     form.preset = preset.name
-    run = DailyRun(services, sender.owner)
-    await check_limits(sender, run, form.owner, length)
+    await check_limits(services, sender, form.owner, length)
     await request.app[UPLOAD_LIMITER].check_space(length)
-    await _limit_unfinished(request, sender, run)
+    await _limit_unfinished(request, sender)
     metadata = request.headers.get("Upload-Metadata", "")
     can_echo = metadata.isascii() and len(metadata) <= MAX_ECHO_LENGTH
     return ResumableUpload(
@@ -141,20 +137,21 @@ async def _new_upload(request: web.Request, length: int, form: Form) -> Resumabl
     )
 
 
-async def _limit_unfinished(request: web.Request, sender: Sender, run: DailyRun) -> None:
+async def _limit_unfinished(request: web.Request, sender: Sender) -> None:
     """Limit how many unfinished uploads the caller has.
 
     The daily limits count only finished photos, so a caller could begin any number of uploads.
     The same numbers therefore also limit unfinished uploads. At the limit, discard idle uploads to
     make room, or raise DailyLimitError if none is idle.
     """
-    limits = [sender.limits.max_per_day, await run.limit()]
+    services = request.app[SERVICES]
+    owner_limit = await DailyRun(services, sender.owner).limit()
+    limits = [sender.limits.max_per_day, owner_limit]
     if sender.owner:
         limits.append(MAX_UNFINISHED)
     limit = min(filter(None, limits), default=None)
     if limit is None:
         return
-    services = request.app[SERVICES]
     uploads = services.stores.resumable_uploads
     holder = _holder(request)
     while await uploads.unfinished(holder) >= limit:
@@ -232,7 +229,7 @@ async def _wait_for_writer(request: web.Request) -> ResumableUpload:
 async def continue_upload(request: web.Request) -> web.Response:
     """Continue a resumable upload."""
     try:
-        with counting_refusals(request):
+        with counting_refusals(request.app[SERVICES]):
             upload = await _find(request)
             appender = Appender(request, upload)
             offset = _read_number(request, "Upload-Offset")

@@ -38,9 +38,9 @@ from photo_pipeline.api.endpoints.uploads.description import (
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.runs import Ignored, ignored_fields
 from photo_pipeline.api.uploading import fixed_fields
-from photo_pipeline.api.uploading.acceptance import accept
 from photo_pipeline.api.uploading.fields import FIELD_BYTES
 from photo_pipeline.api.uploading.form import misplaced_fields, presets_in_query
+from photo_pipeline.api.uploading.form_upload import receive_form
 from photo_pipeline.api.uploading.idempotency import KEY
 from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.sender import Sender
@@ -182,7 +182,7 @@ async def upload_to_address(request: web.Request) -> web.StreamResponse:
 
     async def accept_upload(request: web.Request) -> web.Response:
         respond = partial(_accepted_response, request)
-        return await accept(request, respond, Sender.of_upload_url(url), url)
+        return await receive_form(request, respond, Sender.of_upload_url(url), url)
 
     return await call_for(EndUser.of_upload_url(url), request, accept_upload)
 
