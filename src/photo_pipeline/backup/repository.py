@@ -99,7 +99,7 @@ class BackupSnapshot(BaseModel, frozen=True):
 
     @property
     def generation(self) -> Generation | None:
-        """The generation of its database; None up to release 0.9.0."""
+        """The generation of its database; a stored snapshot may have none."""
         return Generation.parse(self._value_of(_GENERATION_TAG) or "")
 
     def _value_of(self, prefix: str) -> str | None:

@@ -296,7 +296,7 @@ async def _restore_lacking_files(
 
 
 async def _put_in_place(staging: Path, folder: Path, bucket: Blobs | None) -> None:
-    shutil.rmtree(staging / NOT_RESTORED, ignore_errors=True)  # release 0.9.0 backs it up
+    shutil.rmtree(staging / NOT_RESTORED, ignore_errors=True)  # a snapshot may contain it
     if bucket is None:
         await asyncio.to_thread(os.sync)  # restic does not, and good files are replaced next
         await asyncio.to_thread(move_into, staging, folder)

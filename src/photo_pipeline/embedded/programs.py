@@ -117,7 +117,7 @@ def _stored_series(kind: ServerKind, data: Path) -> Series | None:
 
 
 def _logged_series(kind: ServerKind, log: Path) -> Series | None:
-    """Return the series of the last successful start. Releases up to 0.6.0 recorded no other."""
+    """Return the series of the last successful start. A folder may have no other record."""
     starting = None
     started = None
     with suppress(OSError), log.open(errors="replace") as lines:

@@ -89,7 +89,7 @@ def _write_configuration(conf: Path, amqp: int, password: str) -> None:
 def _update_queue_folders(database: Path) -> None:
     """Write PLAIN_DATABASE into the settings of each quorum queue in *database*.
 
-    RabbitMQ 3.10 looks for a queue at the path in its settings. Earlier releases stored the real
+    RabbitMQ 3.10 looks for a queue at the path in its settings. A stored queue may have the real
     path there, which is wrong once somebody has moved the data folder.
     """
     for file in database.glob("*/quorum/*/*/config"):

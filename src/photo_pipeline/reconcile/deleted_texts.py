@@ -19,7 +19,7 @@ from photo_pipeline.storage.photos import Photos
 ERASE_INTERVAL_S: Final = 5.0
 OVERLAP: Final = timedelta(seconds=5)  # for clocks that differ, and updates that are under way
 FULL_SCAN_INTERVAL: Final = timedelta(hours=1)
-"""Full scans catch deletions by an earlier release, and messages that could not be removed.
+"""Full scans catch records that a deletion has not cleared, and messages that could not be removed.
 
 A site may keep the records of damaged uploads for years. So only the first scan of a process reads
 those, and a scan after a failed removal."""
@@ -41,8 +41,8 @@ class DeletedTexts:
     """The periodic task that removes the dead letters of deleted photos.
 
     A dead letter is a message in RabbitMQ and a record in MongoDB. A deletion clears only the
-    record, so this task removes the message. It also clears records that earlier releases
-    have left.
+    record, so this task removes the message. It also clears stored records that a deletion has
+    left.
     """
 
     dead_letters: MongoDeadLetters

@@ -1,8 +1,8 @@
 """Write the recovery records that the photo storage lacks.
 
-A record is missing if an earlier release made the change, if the storage was unavailable, or if
-the API died before writing it. The task reads photos in the order of their last change, so its
-first rounds go through the whole library.
+A record is missing if the change is older than its kind of record, if the storage was unavailable,
+or if the API died before writing it. The task reads photos in the order of their last change, so
+its first rounds go through the whole library.
 """
 
 import asyncio

@@ -1,7 +1,7 @@
 """Move the settings in .env into settings.env, without changing what any container gets.
 
-The manual of 0.8.0 had operators write to both files. This one mechanism adopts such a site, the
-copy of .env in its backup, and whatever a released script adds to .env later.
+A site may have settings in both files. This one mechanism adopts such a site, the
+copy of .env in its backup, and whatever a script adds to .env later.
 """
 
 from collections.abc import Sequence

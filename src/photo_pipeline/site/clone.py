@@ -18,7 +18,7 @@ SETTINGS: Final = SITE / SETTINGS_FILE
 KEYS: Final = SITE / "keys"
 BACKUP_SETTINGS: Final = SITE / BACKUP_FILE
 COPY_OF_DOT_ENV: Final = SITE / "compose.env"
-"""The cron line of 0.8.0 copies .env to this file before each backup."""
+"""A backup of a site that was not adopted has a copy of .env in this file."""
 DOT_ENV: Final = Path(".env")
 NEXT_DOT_ENV: Final = Path(".env.new")
 """The script checks the site with this file, and only then renames it to .env."""

@@ -23,7 +23,7 @@ from photo_pipeline.storage.blobs import RECOVERY_RECORDS, Blobs, shard_of
 OWNERS: Final = "owners"
 """The shard with the erasures of owners. The shard of a photo's records follows from its id."""
 BANS: Final = "bans"
-"""The shard with the bans of owners. Releases up to 0.6.0 never list it."""
+"""The shard with the bans of owners."""
 
 _SHARD_BY_KIND: Final = {
     RecoveryRecordKind.OWNER_ERASED: OWNERS,

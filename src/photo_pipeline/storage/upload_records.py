@@ -30,7 +30,7 @@ class UploadRecord(BaseModel, frozen=True, extra="ignore"):
     preset: str
     preset_version: str
     private: bool = False
-    texts: tuple[str, ...] | None = None  # None in the records of release 0.7.0
+    texts: tuple[str, ...] | None = None  # stored records may lack them
     decoder_version: DecoderVersion = DecoderVersion.FIRST  # of the uploaded file
     at: datetime
 

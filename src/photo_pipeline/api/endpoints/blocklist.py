@@ -81,7 +81,7 @@ class PictureHashes(BaseModel, frozen=True, extra="forbid"):
         if not BasicHashes(self.sha256, self.hash).is_distinct:
             raise ValueError("too many pictures have a similar hash: that of a nearly blank one")
         if self.fingerprint is not None and Fingerprint.decode(self.fingerprint) is None:
-            raise ValueError("the fingerprint is damaged, or from a later release")
+            raise ValueError("the fingerprint is damaged, or has an unknown version")
         return self
 
 

@@ -209,7 +209,7 @@ class MissingRecords:
         missing.sort(key=lambda record: record.at)
         newest = await with_details(missing.pop(), self.blobs)
         details = newest.details
-        while details.private is None and missing:  # release 0.5.0 has written the later records
+        while details.private is None and missing:  # the later records may lack the privacy
             earlier = await with_details(missing.pop(), self.blobs)
             privacy = earlier.details.model_dump(include=set(Privacy._fields))
             details = details.model_copy(update={**privacy, "claims": earlier.details.claims})

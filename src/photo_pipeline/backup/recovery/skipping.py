@@ -155,7 +155,8 @@ async def _latest_claims(
 def _refuse_reused_ids(job_ids: Collection[int], jobs: set[JobRef]) -> None:
     """Raise SettingsError if several *jobs* have one of *job_ids*.
 
-    ``recover`` prevents that, unless a job is created before it runs. Release 0.5.0 does not.
+    ``recover`` prevents that, unless a job is created before it runs. Stored records may also be
+    from before it did so.
     """
     for job_id in job_ids:
         times = sorted(job.created_at for job in jobs if job.id == job_id)

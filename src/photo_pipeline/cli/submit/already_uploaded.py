@@ -168,10 +168,10 @@ def is_same_name(one: str | None, other: str | None) -> bool:
 
 
 def _comparable(path: str | None) -> str:
-    """Return *path* in a form that is the same for all releases.
+    """Return *path* in a form that is the same for all its stored spellings.
 
-    Earlier releases replaced invisible characters, such as the zero-width joiner. So treat these
-    characters and the replacement character U+FFFD as spaces.
+    In stored names, invisible characters such as the zero-width joiner may have been replaced. So
+    treat these characters and the replacement character U+FFFD as spaces.
     """
     text = "".join(c if c.isprintable() and c != "\ufffd" else " " for c in path or "")
     return plain_folder(text) or ""

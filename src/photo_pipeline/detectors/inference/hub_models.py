@@ -40,7 +40,7 @@ class HubModel:
 
     @property
     def stored_name(self) -> str:
-        """The converted file's name. It contains the hash, so that releases can share a folder."""
+        """The converted file's name. It contains the hash, so that a new model gets a new file."""
         return f"{self.stored_sha256[:16]}-{self.name}"
 
     @property

@@ -120,7 +120,7 @@ def combinations(new: Preset, earlier_presets: Iterable[Preset]) -> Iterator[Pre
     for own in earlier_presets:
         restricted = _with_restrictions(new, own)
         yield restricted
-        yield restricted.changed(serve=Serve.SIGNED)  # in the trash of release 0.7.0
+        yield restricted.changed(serve=Serve.SIGNED)  # a photo in the trash may be stored so
         presets = [new, preset_before_detection(own, new), _named_after(new, _with_both(own, new))]
         if new.serve is Serve.SIGNED:  # it keeps its name after an older job
             presets.append(_named_after(new, _with_both(new, own)))

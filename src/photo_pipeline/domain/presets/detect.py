@@ -26,8 +26,8 @@ MAX_DETECTORS: Final = 16
 DetectorName = Literal["labels", "faces", "unsafe", "objects", "tags", "codes"]
 _ALL: Final[tuple[DetectorName, ...]] = ("labels", "faces", "unsafe", "objects")
 """A marker for "all detectors", including `tags` and `codes`: these four names, in this order.
-It lists only names that earlier releases know, so their workers can read it and presets keep their
-version. If a presets file has this list, ``_only_listed`` reorders it to mean just these four."""
+Stored presets have this list, and their version depends on it. If a presets file has this list,
+``_only_listed`` reorders it to mean just these four."""
 
 DEFAULT_MIN_SCORE: Final = 0.5
 DEFAULT_MIN_RULE: Final = 0.18
@@ -262,8 +262,7 @@ class DetectParameters(Parameters):
     def _with_lowest_min_rule(self, info: ValidationInfo) -> Self:
         """Store the lowest of all thresholds as ``min_rule``. Each rule keeps its threshold.
 
-        A worker of release 0.9.0 refuses ``rule_thresholds``. But that release may drop the table
-        when it merges the checks of two presets, and the result must hold no fewer photos.
+        Stored presets have this form, and their version and recipe hash depend on it.
         """
         lowest = min(self.rule_thresholds.values(), default=self.min_rule)
         if info.context != IN_PRESETS_FILE or lowest >= self.min_rule:

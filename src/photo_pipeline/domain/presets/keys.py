@@ -15,7 +15,7 @@ _INTERNAL: Final = "internal"
 Internal = Annotated[T, _INTERNAL]
 """Marks a parameter that the service sets itself. Error messages and the manual omit it.
 
-A presets file can still set such a parameter, because earlier releases accepted it.
+A presets file can still set such a parameter, because existing files may contain it.
 """
 
 

@@ -1,11 +1,12 @@
-"""Store a preset with ``blur_plates`` so that release 0.7.0 cannot lose that restriction.
+"""The stored form of a preset with ``blur_plates``.
 
-A worker of 0.7.0 refuses the unknown parameter, so it publishes nothing. But its API and its jobs
-combine a photo's preset with the current one, for example after an owner's edit. They would take a
-preset that blurs only faces for equally strict, or drop the parameter. So the stored form has:
+It has two additions, which reading removes again:
 
-- a further withheld name, for which 0.7.0 keeps the photo's own stages
-- a copy of the parameter in ``blur_encoding``, which 0.7.0 carries over, and its workers refuse
+- a further withheld name
+- a copy of the parameter in ``blur_encoding``
+
+Some stored presets have lost the parameter, and have only the copy. So queries look for the copy:
+if it were not written, visitors' searches would find the hidden texts of these photos.
 """
 
 from collections.abc import Mapping

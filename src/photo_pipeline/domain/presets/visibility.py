@@ -95,7 +95,7 @@ class Lineage:
         for suffix, levels in (("", self.pictures), ("_stages", self.stages)):
             withheld = tuple(name for name in levels if levels[name] is Restriction.WITHHELD)
             reserved = tuple(name for name in levels if levels[name] is Restriction.RESERVED)
-            # Earlier releases do not know `reserved`, so they must withhold these names too.
+            # `withheld` includes the reserved names: queries/public_photos.py relies on that.
             fields |= {f"withheld{suffix}": withheld + reserved, f"reserved{suffix}": reserved}
         return fields
 
@@ -151,8 +151,8 @@ def allows_vector(parameters: StoredStages) -> bool:
 def inherited_by_name(picture: str, stage: str | None, parameters: StoredStages) -> Restriction:
     """Return the restriction that a blurred copy inherits from an unwatermarked source.
 
-    A preset does not list copies that an earlier run made with another preset, and presets stored
-    by release 0.2.0 list no copies at all. So the source is inferred from the name of the copy.
+    A preset does not list copies that an earlier run made with another preset, and some stored
+    presets list no copies at all. So the source is inferred from the name of the copy.
     """
     if stage != "detect" or picture.endswith(WATERMARKED_AND_BLURRED):
         return Restriction.NONE

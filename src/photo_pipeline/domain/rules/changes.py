@@ -259,7 +259,7 @@ def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, A
     A single update then records the new pictures and holds them. *photo* has the new results.
     """
     before = photo.moderation
-    # Earlier releases approved photos without a version or a record of the logo. Assume that the
+    # A stored approval may lack a version, and its photo a record of the logo. Assume that the
     # logo of such a photo is unchanged.
     trusts_logo = bool(before and before.verdict is Verdict.APPROVED and before.version is None)
     if not shows_more(WatermarkFacts(earlier_facts), photo.watermarking, trusts_logo=trusts_logo):

@@ -19,8 +19,8 @@ def needs_original(stage: str, photo: Photo) -> bool:
     """Return whether *stage* needs the original in addition to the pictures that it reads.
 
     Detection needs the original, unless it is a JPEG without a gain map, which has only one view.
-    Only the first run is sure that there is no gain map: a later run may reuse the results of a
-    release that did not look for gain maps.
+    Only the first run is sure that there is no gain map: a later run may reuse stored results for
+    which nobody has looked for gain maps.
     """
     if stage != DETECT:
         return False

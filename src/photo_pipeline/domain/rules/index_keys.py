@@ -28,7 +28,7 @@ SOURCES: Final = (
 PRESET: Final = "preset"
 WORD_SOURCES: Final = frozenset(SOURCES) - {PRESET, "batch", RATING, "edit"}
 UNCHANGED_SOURCES: Final = frozenset({PRESET, "batch"})
-"""The keys of these sources are the same in all releases."""
+"""The keys of these sources are the same in every KEYS_VERSION."""
 _SOURCE_BY_PREFIX: Final = {
     "/": "folder",
     "@": "batch",
@@ -142,8 +142,7 @@ def picture_key(word: str) -> str:
     """Return the key of a word that was read in the picture.
 
     The prefix keeps these words apart from other words, so that a deletion by search does not match
-    them, even in an older release. The keys belong to the source ``found``, so every release
-    removes them with the picture.
+    them. The keys belong to the source ``found``, so they are removed with the picture.
     """
     return f"~{word}"
 

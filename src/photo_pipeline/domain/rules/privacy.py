@@ -14,7 +14,7 @@ from photo_pipeline.domain.values.status import EventType
 
 
 class Privacy(NamedTuple):
-    """The fields that follow from the claims. Release 0.6.0 reads and writes only these."""
+    """The fields that follow from the claims. Stored photos may have only these."""
 
     private: bool
     private_by_owner: bool
@@ -36,7 +36,7 @@ def implied_claims(privacy: Privacy, at: datetime) -> Claims:
 
 
 def hiding_claims(photo: Photo) -> Claims:
-    """Return who wants *photo* hidden, also if release 0.6.0 has hidden or published it."""
+    """Return who wants *photo* hidden, also if its stored claims are missing or outdated."""
     privacy = privacy_of(photo)
     if photo.hidden_by and _privacy_for(photo.hidden_by) == privacy:
         return photo.hidden_by

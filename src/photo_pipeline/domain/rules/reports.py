@@ -134,7 +134,7 @@ def _history(timeline: Sequence[TimelineEntry]) -> _History:
         elif entry.is_undo:
             last_undone = decisions.pop()
             still_open = last_undone.closed.entries + still_open
-        # A withdrawal by release 0.5.0 has closed the open reports, if there were any.
+        # A stored withdrawal may have closed the open reports, if there were any.
         elif entry.type is EventType.PHOTO_UNDECIDED and not entry.closed_reports:
             still_open = _closed_by_verdict(decisions).entries + still_open
         elif entry.type in CLOSING_EVENTS:

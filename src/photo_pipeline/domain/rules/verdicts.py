@@ -128,7 +128,7 @@ def on_detection(
     *flags* are those of the photo's texts.
     """
     if has_open_hold and only_lacks_check(before):
-        # Release 0.5.0 has started this run, and has not recorded the hold in the verdict.
+        # The stored verdict of a queued run may lack the hold.
         before = after_hold(before, at)
     if first_run and before is not None:
         # The blocklist may have changed since the upload.
@@ -320,7 +320,7 @@ def on_undo(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderati
 def _replaced_verdict(photo: Photo, at: datetime) -> Moderation | None:
     """Return the verdict that the latest decision has replaced; None for that of detection.
 
-    A decision of an earlier release has not stored it. In doubt, that verdict was a hold.
+    A stored decision may lack it. In doubt, that verdict was a hold.
     """
     decisions = standing_decisions(photo)
     if decisions and (replaced := decisions[-1].entry.replaced):
@@ -372,7 +372,7 @@ def _without_decision(photo: Photo, blocklist_label: str | None, at: datetime) -
     )
     is_blocklisted = blocklist_label is not None
 
-    # Check for findings too: older versions of the service could turn off a flagged photo's gate.
+    # Check for findings too: a stored photo may be flagged although its gate is off.
     only_decision_held_it = (
         before.gate is Gate.OFF and not is_blocklisted and not _has_findings(before)
     )

@@ -416,7 +416,7 @@ def picture_version(photo: Photo) -> str:
 
 
 def legacy_picture_version(photo: Photo) -> str:
-    """Return ``picture_version`` as release 0.4.0 computed it.
+    """Return ``picture_version`` without the framing, as URLs that were handed out may have it.
 
     That value is still valid in the URLs of all pictures except crops.
     """
@@ -531,7 +531,7 @@ def status_document(
     restored = as_if_restored(photo)  # moderation continues in the trash
     moderation = restored.moderation
     if for_event and photo.status is PhotoStatus.DELETED and not restored.held:
-        moderation = None  # receivers written for release 0.5.0 show a photo with such a verdict
+        moderation = None  # a receiver might show a photo with such a verdict
     edit = photo.edit or UNEDITED
     fields = {
         **vars(photo),
@@ -641,8 +641,8 @@ def unsigned(document: StatusDocument) -> StatusDocument:
 def _replacement(photo: Photo) -> Replacement | None:
     """Return the status of the latest replacement of the photo's file.
 
-    An earlier release or ``recover`` may have ended the run, but left the replacement pending. Such
-    a replacement can never finish, so it is reported as failed.
+    A stored replacement may be pending although its run has ended, for example after ``recover``.
+    Such a replacement can never finish, so it is reported as failed.
     """
     last = photo.replacement
     if not last or last.status is not ReplacementStatus.PENDING or photo.pending_candidate:

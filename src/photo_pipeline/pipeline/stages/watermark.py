@@ -141,8 +141,8 @@ class WatermarkParameters(WatermarkStyle):
     def _keep_hashes_of_logos(cls, given: Any) -> Any:
         """Default to the legacy text if the watermark is a logo.
 
-        The text is part of the recipe hash even if it is not drawn. With another default, the
-        photos of earlier releases would count as outdated.
+        The text is part of the recipe hash even if it is not drawn. With another default, stored
+        photos would count as outdated.
         """
         has_logo = isinstance(given, Mapping) and given.get("image") is not None
         return {"text": LEGACY_WATERMARK_TEXT, **given} if has_logo else given

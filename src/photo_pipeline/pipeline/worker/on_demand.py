@@ -188,7 +188,7 @@ class Sizes:
     async def _with_framing(self, picture: SizedPicture) -> SizedPicture:
         """Return *picture* with its framing: the faces and salient areas that position a crop.
 
-        Compute the framing if the photo's run has not recorded all of it, as in release 0.4.0.
+        Compute the framing if the photo's run has not recorded all of it.
         """
         source = picture.framing_source
         if source is None:

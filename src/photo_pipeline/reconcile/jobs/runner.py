@@ -99,7 +99,7 @@ class JobRunner:
         with only_first_error():
             async with asyncio.TaskGroup() as group:
                 while not stop.is_set():
-                    # Every process starts due jobs, because a leader of an earlier release may not.
+                    # Starting a due job needs no lease.
                     await self.jobs.begin_due()
                     busy_job_ids = {job_id for job_id, step in steps.items() if not step.done()}
                     jobs = [job for job in await self.jobs.to_do() if job.action in self.actions]

@@ -308,7 +308,7 @@ class StorageIdentity:
         return self._describe_lost(record)
 
     async def _renew_if_due(self, record: StorageRecord, id_file_size: int) -> None:
-        """Record that this storage is still in use, and update an id file of an earlier release."""
+        """Record that this storage is still in use, and update an id file that lacks the name."""
         if utc_now() - record.used_at <= RENEW:
             return
         await self.records.put(self._record(record.id), instead_of=record)

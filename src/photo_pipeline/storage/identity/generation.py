@@ -3,8 +3,8 @@
 Each restore begins a new generation of the site. The database, a file in the photo storage and the
 snapshots name their generation. The roles stop while that file has a later one than the database.
 
-A database without a generation of its own joins that of its storage. That is a database from an
-earlier release, or a dump that an earlier release or another tool has loaded.
+A database without a generation of its own joins that of its storage. That is a database that never
+got a generation, or a dump that was loaded without ``restore``.
 """
 
 import re

@@ -21,7 +21,7 @@ def key_of(storage_id: str) -> str:
 
 def id_file_content(database: str, host: str, *, heartbeat: datetime | None = None) -> bytes:
     in_use = _heartbeat_line(heartbeat) if heartbeat else ""
-    # This line is the last, because every release takes the rest of the file for the name.
+    # This line is the last, because the rest of the file is read as the name.
     name = f"{_DATABASE_LABEL}{database}, recorded by {host} on {utc_now():%F}\n"
     return _TEXT + f"{in_use}{name}".encode()
 

@@ -46,7 +46,7 @@ class MongoDeferredUploads:
         return count >= limit and await self._is_announced()
 
     async def _is_announced(self) -> bool:
-        # Uploads must finish even without `reconcile`, or with that of an earlier release.
+        # Uploads must finish even without `reconcile`.
         recent = {"_id": _ANNOUNCEMENT, "at": {"$gt": utc_now() - ANNOUNCEMENT_LIFETIME}}
         return await client.find_one(self._installation, recent) is not None
 

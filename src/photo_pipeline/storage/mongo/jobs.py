@@ -31,11 +31,10 @@ JOBS_KEPT: Final = timedelta(days=90)
 
 _PHOTOS: Final = "photos"
 _PHOTOS_FOR_LATER: Final = "photos_for_later"
-"""The field with the photo ids until a scheduled job is due. Earlier releases ignore the schedule,
-but they look for ids only in _PHOTOS, so they cannot process these photos too early."""
+"""The field with the photo ids until a scheduled job is due. Stored jobs may have their ids in any
+of the _ID_FIELDS."""
 _PHOTOS_TO_UNHIDE: Final = "photos_to_unhide"
-"""The field with the photo ids of a job that undoes ``hide``. Release 0.6.0 would publish all these
-photos, whoever else has hidden them, so it must not find them."""
+"""The field with the photo ids of a job that undoes ``hide``."""
 _ID_FIELDS: Final = (_PHOTOS, _PHOTOS_FOR_LATER, _PHOTOS_TO_UNHIDE)
 
 _INDEXES: Final = (

@@ -9,7 +9,7 @@ from photo_pipeline.domain.presets.long_values import attach, detach
 from photo_pipeline.storage.mongo.client import Database, Document, insert, mongo_errors
 
 HASHES: Final = "long_values"
-"""The field of a stored preset that lists its hashes. Release 0.1.0 stored the values inline."""
+"""The field of a stored preset that lists its hashes. A preset without it has the values inline."""
 MAX_CACHED: Final = 32  # enough for the logos of a few presets; a logo has at most 1.4 MB
 
 

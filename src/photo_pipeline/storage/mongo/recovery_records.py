@@ -22,7 +22,7 @@ _TAKEN_DOWN: Final = {
     "$or": [
         {"taken_down_at": {"$ne": None}},
         {"preservation": {"$ne": None}},
-        # Releases up to 0.4.0 do not set ``taken_down_at``, so look for events and edits too.
+        # Stored photos may lack ``taken_down_at``, so look for events and edits too.
         {"timeline.type": {"$in": _EVENTS}},
         {"last_edit": {"$ne": None}},
     ]

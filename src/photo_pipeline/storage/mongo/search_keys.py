@@ -1,4 +1,4 @@
-"""Give search keys to photos that earlier releases have stored or changed.
+"""Give search keys to stored photos whose keys are missing or outdated.
 
 Search keys are the indexed words and values by which a photo is found, in its field ``found_by``.
 The keys of labels are also renewed when PHOTO_ALLOWED_LABELS has changed.
@@ -177,7 +177,7 @@ def _current_search_fields(document: Document) -> dict[str, Any]:
         updated_document = {**document, "preset": preset}
         new_fields = {"preset.version": preset["version"]}
         facts = document.get("stages", {}).get(DETECT, {}).get("facts")
-        if facts and document.get("found"):  # earlier releases indexed labels that are now withheld
+        if facts and document.get("found"):  # the stored tags may include withheld labels
             new_fields["found.tags"] = SearchTerms.of(facts).tags
             updated_document["found"] = {**document["found"], "tags": new_fields["found.tags"]}
         return search_fields(updated_document) | new_fields

@@ -41,7 +41,7 @@ async def label_to_hold(photo: Photo, blocklist: MongoBlocklist) -> str | None:
     # Such a photo stays held as long as the blocklist has any entry with its earlier label.
     earlier_label = blocklist_label_of(photo.moderation)
     if isinstance(earlier_label, DoubtfulLabel):
-        # A doubtful match needs the picture fingerprints, which detection by 0.4.0 removes too.
+        # A doubtful match needs the picture fingerprints, which a stored detection may lack too.
         has_lost_hash = not photo.detection.fingerprints
     else:
         was_detected = any(entry.stage == DETECT for entry in photo.timeline)

@@ -25,7 +25,7 @@ async def restoring_changes(
     require_restorable(photo, by_owner=actor.by_owner)
     restored = undeleted(photo)
     incomplete = await incomplete_files(restored, blobs)
-    # Releases up to 0.4.0 remove the original of a deleted photo, even if it is in the trash.
+    # A stored photo may have lost its original although it is in the trash.
     if incomplete.pop(photo.original, photo.bytes) is None:
         raise PhotoDeletedError(f"photo {photo.id} was deleted, and its original is gone")
     label = await label_to_hold(restored, blocklist)

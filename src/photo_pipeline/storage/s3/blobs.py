@@ -56,7 +56,7 @@ UNLIMITED: Final = 2**62  # bytes
 
 _LOOKS_LIKE_ERROR: Final = re.compile(r"SlowDown|InternalError")
 """Keys with these words are uploaded in one part. S3 repeats the key in its response to a multipart
-upload, and obstore would mistake the words for errors. Only earlier releases made such keys."""
+upload, and obstore would mistake the words for errors. Stored photos may have such keys."""
 _PAST_THE_END: Final = re.compile(r"status code: 416|<Code>InvalidRange<")
 _WANTS_CHECKSUMS: Final = re.compile(r"(?:Content-MD5|x-amz-checksum).* required", re.IGNORECASE)
 """The error of S3 for writes without a checksum if the bucket has Object Lock."""

@@ -36,7 +36,7 @@ class LoadedCredentials(NamedTuple):
 
 
 class _AgentFetcher(ContainerMetadataFetcher):  # type: ignore[misc]  # botocore has no types
-    """Accepts the agent's URL as 0.6.0 did. botocore refuses plain HTTP to a named sidecar."""
+    """Accepts any URL of the agent. botocore refuses plain HTTP to a named sidecar."""
 
     def _validate_allowed_url(self, full_url: str) -> None:
         pass

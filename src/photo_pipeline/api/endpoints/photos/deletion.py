@@ -93,7 +93,7 @@ async def _end_time_in_trash(tombstone: Photo, services: Services) -> Photo:
 def _wants_erasure(request: web.Request) -> tuple[bool, list[IgnoredField]]:
     """Return the query parameter ``erase``, and the fields to report as ignored.
 
-    An invalid value is ignored instead of refused, because older clients may send any query.
+    An invalid value is ignored instead of refused, so that no query prevents a deletion.
     """
     given = [(name, value) for name, value in request.query.items() if name.lower() == "erase"]
     try:

@@ -275,7 +275,7 @@ def _cache_policy(
     valid_version = version(source) if source else picture_version(photo)
     if url_version not in (None, valid_version):
         # The URL does not have the expected version, but it may have another one that is still
-        # valid. That includes the version of release 0.4.0, which applications may have stored.
+        # valid. That includes the legacy version, which applications may have stored.
         legacy_version = legacy_picture_version(photo)
         is_rendition = isinstance(source, Rendition)
         if is_rendition and url_version in (picture_version(photo), legacy_version):

@@ -93,7 +93,7 @@ def _labelled_values(letter: Json) -> Iterator[tuple[str, str]]:
         size = f"{photo['width']}x{photo['height']}, {photo['bytes']} bytes"
         yield "", f"{photo['filename']}: {photo['content_type']}, {size}, {photo['status']}"
         yield "", f"sha256 {photo['sha256']}"
-        if name := photo.get("uploaded_by"):  # earlier releases omit it
+        if name := photo.get("uploaded_by"):
             yield "", f"uploaded by {name}"
     body = message["body"]
     text = body if isinstance(body, str) else json.dumps(body, ensure_ascii=False)

@@ -54,7 +54,7 @@ class FetchError(PermanentError):
 class LocalFile(NamedTuple):
     """A local file, and the file name of its photo.
 
-    Earlier releases may have given the photo one of the ``other_names``.
+    A photo that is already stored may have one of the ``other_names``.
     """
 
     path: Path
@@ -174,7 +174,7 @@ def _with_credentials(url: URL, credentials: bytes | None) -> URL:
 
 
 def _file_names(response: aiohttp.ClientResponse) -> Sequence[str]:
-    """Return the file name of the photo, followed by any name that earlier releases chose."""
+    """Return the file name of the photo, followed by any other name that it may be stored with."""
     with warnings.catch_warnings(action="ignore"):  # aiohttp warns about each invalid header
         disposition = response.content_disposition
     if disposition and disposition.filename:

@@ -108,7 +108,7 @@ def basic_hashes_of_views(photo: Photo) -> list[BasicHashes]:
 class HashedPicture(NamedTuple):
     """All hashes of a picture: its basic hashes and its picture fingerprint.
 
-    Hash lists and releases up to 0.4.0 supply no fingerprint.
+    Hash lists supply no fingerprint, and stored photos and entries may lack it.
     """
 
     basic_hashes: BasicHashes

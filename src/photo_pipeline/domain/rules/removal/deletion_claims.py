@@ -1,7 +1,7 @@
 """The claims of a tombstone: who wants the photo deleted.
 
 The field ``deleted_by`` has the claims. ``deletion_job`` and ``deleted_again_at`` follow from them.
-The search term ``deleted_by_job`` uses these two fields, and release 0.6.0 knows no others.
+The search term ``deleted_by_job`` uses these two fields, and stored tombstones may have no others.
 """
 
 from dataclasses import replace
@@ -32,21 +32,21 @@ def _deleted_again_at(claims: Claims) -> datetime | None:
 
 
 def implied_claims(job: JobRef | None, at: datetime, *, by_owner: bool = False) -> Claims:
-    """Return the claims of a photo that an earlier release has deleted at the time *at*."""
+    """Return the claims of a photo that was deleted at the time *at* without any."""
     requested_at = job.created_at if job else at
     return only(Claim(at=requested_at, job=job, by_owner=by_owner), at)
 
 
 def deletion_claims(tombstone: Photo) -> Claims:
-    """Return who wants a photo deleted, also if an earlier release has deleted it."""
+    """Return who wants a photo deleted, also if its stored claims are missing or outdated."""
     deletion = tombstone.deletion
     claims = tombstone.deleted_by
-    # An earlier release may have restored and deleted the photo, and left the old claims.
+    # The stored claims may be from before the photo was restored and deleted again.
     if claims is None or claims.changed_at < deletion.at:
         by_owner = bool(deletion.by_owner)
         claims = implied_claims(tombstone.deletion_job, deletion.at, by_owner=by_owner)
     again_at = tombstone.deleted_again_at
-    if again_at and again_at != _deleted_again_at(claims):  # release 0.6.0 has noted a repetition
+    if again_at and again_at != _deleted_again_at(claims):  # a repetition that has no claim
         claims = claims.plus(Claim(at=again_at), again_at)
     return claims
 

@@ -102,14 +102,14 @@ class RecoveryRecordDetails(BaseModel, frozen=True, extra="ignore"):
     fingerprint: str | None = None
     unedited_fingerprint: str | None = None
     restorable_until: datetime | None = None
-    job: JobRef | None = None  # None in the records of release 0.5.0
-    claims: Claims | None = None  # of the deletion or the hiding; None up to release 0.6.0
+    job: JobRef | None = None  # stored records may lack it
+    claims: Claims | None = None  # of the deletion or the hiding; stored records may lack them
     preserve_until: datetime | None = None
     preset: str | None = None
     preset_version: str | None = None
     held_as: Verdict | None = None  # `review` or `blocked`
     held_beyond_reports: bool = False  # dismissing its reports would not have released it
-    private: bool | None = None  # None in the records of release 0.5.0
+    private: bool | None = None  # stored records may lack it
     private_by_owner: bool = False
     photo_ids: tuple[str, ...] = ()
     storage_id: str | None = None
@@ -315,8 +315,8 @@ def claims_of_deletion(record: RecoveryRecord) -> Claims:
 def claims_after(claims: Claims, repetition: RecoveryRecord) -> Claims:
     """Return what *claims* have become with a later record of the kind DELETED_AGAIN.
 
-    The caller must have loaded the record's ``details``. Release 0.6.0 does not record who has
-    deleted the photo again, so that counts as a key.
+    The caller must have loaded the record's ``details``. A stored record may not say who has
+    deleted the photo again, which then counts as a key.
     """
     at = repetition.at
     later = repetition.details.claims or claims.plus(Claim(at=at), at)

@@ -138,7 +138,7 @@ def file_since(photo: Photo) -> int:
         return photo.file_since
     if photo.replaced_at is None:
         return 1
-    # Release 0.4.0 has replaced the file, and recorded only the time. The timeline has one entry
+    # This stored photo has only the time of its replacement. The timeline has one entry
     # per revision, so the number of entries up to that time is the revision.
     return sum(entry.at <= photo.replaced_at for entry in photo.timeline)
 

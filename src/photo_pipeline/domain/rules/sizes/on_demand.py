@@ -262,7 +262,7 @@ class SizedPicture:
         """The parameters with which ``resize`` makes the picture from its source."""
         parameters: dict[str, Any] = json.loads(self._parameters_json)
         parameters["metadata"].pop("alt_text", None)  # the preset's would override the source's
-        # This stays out of the hash, which release 0.5.0 must compute too. The hash of the source
+        # This stays out of the hash, so that stored sizes keep their keys. The hash of the source
         # already depends on the gamut.
         if keeps_wide_gamut(self.photo.preset.stages):
             parameters["wide_gamut"] = True
@@ -531,7 +531,7 @@ def _focal_point(photo: Photo) -> Sequence[float] | None:
 def _is_graphic(photo: Photo) -> bool:
     """Return whether *photo* is a chart, a screenshot or the like.
 
-    Up to 0.3.0, GRAPHIC was not recorded. But among opaque photos, only graphics have ``sizes``
+    Stored graphics may lack GRAPHIC. But among opaque photos, only graphics have ``sizes``
     that are not JPEG.
     """
     if photo.resizing.is_graphic or photo.resizing.framing:
@@ -544,7 +544,7 @@ def _is_graphic(photo: Photo) -> bool:
 def _is_transparent(photo: Photo) -> bool:
     """Return whether some pixels of *photo* are not opaque.
 
-    Release 0.2.0 did not record TRANSPARENT. But the placeholder of its photos is a WebP, whose
+    Stored photos may lack TRANSPARENT. But the placeholder of such a photo is a WebP, whose
     header has an alpha flag (RFC 9649, 2.7).
     """
     facts = photo.resizing

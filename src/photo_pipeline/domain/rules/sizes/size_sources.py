@@ -1,7 +1,7 @@
 """Choose the source file and the encoding for an on-demand size.
 
-These choices are not part of the picture's hash, so that APIs and workers of different releases
-find each other's files.
+These choices are not part of the picture's hash, so that stored sizes stay in use when a choice
+changes.
 """
 
 from collections.abc import Iterator, Mapping
@@ -94,7 +94,7 @@ def _parameters(picture: SizedPicture, file_width: int) -> dict[str, Any]:
     if is_avif and not is_conversion:
         is_reduced = _is_much_larger(file_width, picture)
         rendition["quality"] = REDUCED_AVIF_QUALITY if is_reduced else AVIF_QUALITY
-    # Earlier releases did not record graphics, so any source but a JPEG may have coloured text.
+    # Stored graphics may not be marked, so any source but a JPEG may have coloured text.
     may_be_graphic = picture.source.format != "jpeg"
     if picture.is_graphic or (is_avif and may_be_graphic):
         rendition["chroma"] = "4:4:4"

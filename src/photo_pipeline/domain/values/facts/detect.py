@@ -136,7 +136,7 @@ class DetectFacts:
 
     @property
     def predates_details(self) -> bool:
-        """Whether the tags are from release 0.5.0 or earlier, which named no details."""
+        """Whether the tags are from a version of the detector that named no details."""
         return self.report("tags").stored.get("version") in (1, 2)
 
     @property
@@ -213,7 +213,7 @@ class DetectFacts:
 
     @property
     def fingerprints(self) -> Mapping[str, str]:
-        """The encoded picture fingerprints, by view. Releases up to 0.4.0 stored none."""
+        """The encoded picture fingerprints, by view. Stored photos may have none."""
         return self.stored.get(FINGERPRINTS) or {}
 
     @property

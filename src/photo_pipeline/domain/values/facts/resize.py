@@ -38,7 +38,7 @@ class ResizeFacts:
 
     @property
     def framing(self) -> Mapping[str, Any] | None:
-        """The stored ``Framing``. Releases up to 0.4.0 recorded none."""
+        """The stored ``Framing``. Stored photos may lack it."""
         return self.stored.get(FRAMING)
 
     @property

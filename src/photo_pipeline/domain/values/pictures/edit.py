@@ -78,8 +78,7 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
         "request, null ends the crop, and without this key the photo keeps the same region.",
     )
     # The covered regions, in fractions of the original. They are filled before all other steps.
-    # Earlier releases refuse this field, so none of their processes can publish what it covers.
-    # Their clients refuse it too, so a status document has the regions outside its ``edit``.
+    # A status document has the regions outside its ``edit``.
     cover: SkipJsonSchema[tuple[FractionBox, ...]] = Field((), exclude_if=lambda cover: not cover)
 
     @field_validator("crop")

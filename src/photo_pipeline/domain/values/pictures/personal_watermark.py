@@ -27,11 +27,11 @@ def logo_digest(logo: str) -> str:
 def shows_more(before: WatermarkFacts, after: WatermarkFacts, *, trusts_logo: bool) -> bool:
     """Return whether the watermark *after* shows a user's text or logo that *before* did not.
 
-    Earlier releases recorded the complete text of a watermark, but neither its placeholders nor
-    which logo they drew. With *trusts_logo*, such an unknown logo counts as unchanged.
+    Stored facts may have the complete text of a watermark, but neither its placeholders nor which
+    logo was drawn. With *trusts_logo*, such an unknown logo counts as unchanged.
     """
     lists_user_content = bool(before.personal)
-    if not lists_user_content:  # it showed none, or is from an earlier release
+    if not lists_user_content:  # it showed none, or its facts do not list any
         return _shows_more_than_drawn(before, after, trusts_logo=trusts_logo)
     new_texts = set(after.user_texts) - set(before.user_texts)
     has_new_logo = after.owner_logo not in (None, before.owner_logo)

@@ -11,7 +11,7 @@ from photo_pipeline.domain.values.search.words import split_words
 Names = Mapping[str, str | list[str]]
 """Maps a label to its translation, or to a list of the translation and its synonyms.
 
-``label=`` accepts the translation, so a released translation must not change. Synonyms may.
+``label=`` accepts the translation, so a translation must not change. Synonyms may.
 """
 
 MIN_PREFIX_LENGTH: Final = 2

@@ -1,8 +1,8 @@
 """Decide which results of detection are shown and searched: none may demean a person.
 
 Stored facts keep what the models returned. The rules apply when the facts are read, so they also
-cover the photos of earlier releases. An operator's own objects, tags and rules are not filtered.
-PHOTO_ALLOWED_LABELS exempts labels from the rules.
+cover photos that were stored before a rule was added. An operator's own objects, tags and rules are
+not filtered. PHOTO_ALLOWED_LABELS exempts labels from the rules.
 """
 
 import tomllib

@@ -117,7 +117,7 @@ def split_exclusions(query: str) -> tuple[str, list[str]]:
 def find_ambiguous_words(query: str) -> list[str]:
     """Return the words that *query* asks for, although their dash may be meant to exclude them.
 
-    Release 0.4.0 excluded the last word of ``regatta -7`` and of ``"regatta -favourite"``.
+    A user may mean to exclude the last word of ``regatta -7`` and of ``"regatta -favourite"``.
     A measurement is not ambiguous, and neither is a number inside quotes: ``"Party -1.jpg"``.
     """
     remaining_query, _ = split_exclusions(query)

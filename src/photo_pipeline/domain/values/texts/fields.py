@@ -86,7 +86,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
     sidecar: Texts = Field(default_factory=dict)  # from the sidecar file; see also ``with_blanks``
     upload: Texts = Field(default_factory=dict)  # the form fields
     edits: Texts = Field(default_factory=dict)  # later changes; "" removes a text
-    # True if an earlier release has stored the fields of the sidecar in ``upload``.
+    # True if the fields of the sidecar are stored in ``upload``.
     mixed: bool = Field(default=False, exclude_if=lambda mixed: not mixed)
 
     @property
@@ -145,9 +145,10 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
 
     @property
     def legacy_texts(self) -> dict[str, str]:
-        """The field ``texts``, which processes of earlier releases read and write.
+        """The field ``texts``. It is part of the recipe hash, and a stale copy counts as an edit.
 
-        They fail on unknown fields, such as the title, and expect an alt text only after an edit.
+        So it keeps its stored form: it lacks some fields, such as the title, and has an alt text
+        only after an edit.
         """
         texts = {
             name: text
@@ -201,7 +202,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         expected = self.legacy_texts
         extra = {name: text for name, text in texts.items() if text != expected.get(name)}
         # During a run, `alt_text` may still be the inherited text although the new file has been
-        # read. That value does not come from an earlier release.
+        # read. The layers explain that value.
         if alt_text is None or alt_text == self.inherited.get(ALT_TEXT):
             return extra
         if alt_text != extra.get(ALT_TEXT, self.resolved.get(ALT_TEXT)):
@@ -270,7 +271,7 @@ def _completed(texts: Texts, former: Texts) -> dict[str, str]:
 def embedded_layer(facts: Mapping[str, Any], stored: Texts | None) -> dict[str, str]:
     """Return the file's layer, from the *facts* of ``resize`` or as *stored*.
 
-    Earlier releases read only a few texts from the file, and stored each as a separate fact.
+    Stored photos may have only a few texts from the file, each as a separate fact.
     """
     default = {DATA_MINING: facts.get(DATA_MINING)}  # the preset's, if the file has none
     texts = facts.get(EMBEDDED, stored)

@@ -51,7 +51,7 @@ class PhraseVectors:
         """Return the parameter ``phrase_vectors``, if a stage with these *parameters* needs it.
 
         The value maps each phrase to its vector in hexadecimal, or is an error message if there are
-        no vectors. ``detectors/tags.py`` decodes it. Released versions rely on this format.
+        no vectors. ``detectors/tags.py`` decodes it.
 
         If the stage *may_retry*, raise SearchSlowError while the role is only slow.
         """

@@ -80,7 +80,7 @@ def recipe_hash(
     }
     if ingredients is None:
         ingredients = stage.ingredients(parsed)
-    # The following keys are left out if empty, so that the hashes of earlier releases stay valid.
+    # The following keys are left out if empty, so that stored hashes without them stay valid.
     if ingredients:
         recipe["ingredients"] = dict(ingredients)
     if edit := edit_of_input(photo, stage_name, stage, parsed):

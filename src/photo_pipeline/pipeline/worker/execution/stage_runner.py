@@ -170,7 +170,7 @@ class StageRunner:
             planned_outputs = {picture for each in plan.values() for picture in each.writes}
             inputs_unchanged = planned_outputs.isdisjoint(input_names)
             if inputs_unchanged and await self._reusable(photo, step):
-                if name == RESIZE and photo.embedded is None:  # results before 0.3.0 lack the texts
+                if name == RESIZE and photo.embedded is None:  # stored results may lack the texts
                     photo = await self._with_metadata(photo)
                 continue
             vectors: Mapping[str, Any] = {}
@@ -202,7 +202,7 @@ class StageRunner:
         if state.recipe != self._recipe(photo, step, usable(self.signer)):
             return False
         for rendition in state.renditions:
-            # An early release may have stored renditions under keys without the recipe hash.
+            # Stored renditions may have keys without the recipe hash.
             if f"/{state.recipe}/" not in rendition.key:
                 return False
             for key, (size, _) in rendition.files.items():

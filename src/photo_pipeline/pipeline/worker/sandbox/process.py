@@ -58,8 +58,8 @@ OCR_MODEL_BYTES: Final = 256 * MIB
 PLATE_MODEL_BYTES: Final = 256 * MIB
 CLASSIFIER_FACTOR: Final = 1.5  # extra address space per byte of the NSFW model
 LIBRARY_BYTES: Final = 96 * MIB
-"""A child process needs up to 75 MiB more address space than in release 0.2.0. This is added to the
-memory limit, so that a limit that was chosen for that release still suffices."""
+"""Address space for the libraries of a child process. It is added to the memory limit, so that a
+limit in a site's settings need not grow with the libraries."""
 
 CHILD_SETTINGS: Final = {
     *("understanding", "models_dir", "object_model", "object_labels"),

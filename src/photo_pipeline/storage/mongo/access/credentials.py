@@ -42,7 +42,7 @@ class StoredUploadUrl(BaseModel, frozen=True, populate_by_name=True):
     expires_at: datetime
     batch: str | None = None
     sender: str = ""  # the key or person who requested the URL
-    key_id: str | None = None  # None if the sender is no key, and in releases up to 0.4.0
+    key_id: str | None = None  # None if the sender is no key; stored URLs may lack it
     max_per_day: int | None = None  # the daily limit of the sender's key
     owner: str | None = None
     private: bool | None = None  # None if the upload decides
@@ -76,7 +76,7 @@ class StoredToken(BaseModel, frozen=True, populate_by_name=True):
     preset: Annotated[str, BeforeValidator(lambda name: name or DEFAULT_PRESET)]
     expires_at: datetime
     issuer: str | None  # the key or person that made the token; None without access control
-    key_id: str | None = None  # of the issuer's key; releases up to 0.4.0 do not store it
+    key_id: str | None = None  # of the issuer's key; stored tokens may lack it
     by_person: bool
     max_per_day: int | None  # the daily limit of the issuer's key
     fixed: Mapping[str, Any] = Field(default_factory=dict)  # photo fields that the issuer has set

@@ -1,8 +1,7 @@
 """Store idempotency keys in MongoDB.
 
-The id of a record is the plain key, because earlier releases may run at the same time and expect
-that. The record belongs to the sender who claimed the key first. Another sender who uses the same
-key gets a separate record, whose id includes the sender.
+The id of a record is the plain key. The record belongs to the sender who claimed the key first.
+Another sender who uses the same key gets a separate record, whose id includes the sender.
 """
 
 from datetime import timedelta
@@ -12,8 +11,9 @@ from photo_pipeline.errors import KeyReusedError
 from photo_pipeline.storage.mongo.client import Database, Document, expire, find_all, upsert
 
 _CLAIMED: Final[Document] = {"fingerprint": {"$ne": None}}
-"""Matches claimed keys. Release 0.1.0 created a record without a hash when an upload began.
-``claim`` completes such a record and keeps its photo id, because that upload may still run."""
+"""Matches claimed keys. A stored record may lack the hash, if its upload has only begun.
+``claim`` completes such a record and keeps its photo id, because that upload may have stored its
+photo."""
 
 KEY_LIFETIME: Final = timedelta(hours=24)
 """How long an idempotency key is kept. Clients do not retry with one key for longer."""
@@ -73,7 +73,7 @@ def _own_id(key: str, sender: str) -> str:
 def _belongs(record: Document, fingerprint: str, sender: str) -> bool:
     """Return whether *record* is about an upload of *sender*.
 
-    Earlier releases and installations without access control store no sender. Such a record belongs
+    A stored record may lack the sender, as it does without access control. Such a record belongs
     to whoever repeats the same upload.
     """
     if not sender:  # without access control, all records are shared

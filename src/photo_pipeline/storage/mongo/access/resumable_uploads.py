@@ -149,7 +149,7 @@ def _held_by(holder: str | Document | None) -> Document:
 def _idle() -> Document:
     """Return the filter for unfinished uploads that have received nothing for IDLE_AFTER_S."""
     cutoff = utc_now() - timedelta(seconds=IDLE_AFTER_S)
-    # Release 0.4.0 stores no ``active_at``, so its uploads are idle from their creation.
+    # Stored uploads may lack ``active_at``, and are then idle from their creation.
     # Their creation time is ``expires_at`` minus UPLOAD_LIFETIME.
     idle_since_creation = {"active_at": None, "expires_at": {"$lte": cutoff + UPLOAD_LIFETIME}}
     return {"finished": False, "$or": [{"active_at": {"$lte": cutoff}}, idle_since_creation]}

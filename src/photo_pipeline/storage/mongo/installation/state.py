@@ -75,7 +75,7 @@ class MongoStorageRecords:
 class MongoHeartbeats:
     """The time that a role has last written into the id file of the photo storage.
 
-    It is no field of the storage's record, which roles of 0.8.0 replace as a whole.
+    It is no field of the storage's record, which the roles replace as a whole.
     """
 
     def __init__(self, database: Database) -> None:

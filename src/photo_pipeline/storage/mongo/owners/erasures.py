@@ -105,7 +105,7 @@ class MongoErasures:
         document = photo.model_dump(mode="python", by_alias=True, exclude={"owed_since"})
         document["preset"] = photo.preset.document()
 
-        # Earlier releases did not record purges, so purge again if the tombstone has no record.
+        # A stored tombstone may have no record of a purge. In that case, purge again.
         fallback_purge = {"$literal": new_purge(photo.updated_at, PurgeCause.TAKEDOWN)}
         pending_work = {  # these fields survive the erasure
             "owed_since": "$owed_since",

@@ -40,8 +40,8 @@ PENDING_LIFETIME: Final = timedelta(seconds=30)
 """Longer than any write takes. After a crash, the reserved quota stays blocked for this long."""
 
 RECOUNT_INTERVAL: Final = timedelta(minutes=10)
-"""Before a quota refuses an upload, usage older than this is recounted, because earlier releases
-do not subtract deleted photos. Above EXACT_UP_TO photos, the recount is too slow and is skipped."""
+"""Before a quota refuses an upload, usage older than this is recounted, because stored usage may
+include deleted photos. Above EXACT_UP_TO photos, the recount is too slow and is skipped."""
 
 RECOUNT_TIMEOUT_S: Final = 60.0  # for an owner with millions of photos
 

@@ -1,7 +1,7 @@
 """The condition for photos of which a visitor gets at least one rendition.
 
 This is ``Photo.public`` as a query; ``tests/integration/queries/test_public.py`` compares the two.
-The result is not stored in the status document, because processes of earlier releases would not
+The result is not stored in the status document, because every change of a photo would have to
 update it. No index serves the condition, so MongoDB checks each photo that the other terms select.
 """
 
@@ -66,7 +66,7 @@ _HAS_PUBLIC_STAGE: Final[Document] = {
     "$anyElementTrue": [{"$map": {"input": _STAGES, "as": "stage", "in": _IS_PUBLIC_STAGE}}]
 }
 
-# Releases 0.6.0 to 0.8.0 stored a private photo's preset as signed, with its true value in
+# A private photo's preset may be stored as signed, with its true value in
 # `own_serve`. Both fields stay when the photo is published.
 _IS_SIGNED: Final[Document] = {
     "preset.serve": Serve.SIGNED,

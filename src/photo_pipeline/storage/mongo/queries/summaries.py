@@ -50,7 +50,7 @@ SUMMARY_FIELDS: Final[Document] = dict.fromkeys(
 )
 """This projection excludes fields, so that new fields and the stages of packages are still read.
 Decoding and validating the excluded fields would more than double the cost of a list. The whole
-preset is read, because its version must be computed if an earlier release did not store it."""
+preset is read, because its version must be computed if it is not stored."""
 
 _WITH_SAVED_STAGES: Final[Document] = SUMMARY_FIELDS | {
     f"{SAVED_FIELDS}.{path}": False for path in SUMMARY_FIELDS if path.startswith("stages.")

@@ -1,7 +1,7 @@
 """Read photos by date taken, in either direction: ties by id, and undated photos last.
 
 A burst, the photos of one second, is sorted in memory by EXIF's fractions of a second. They are
-not part of ``taken_at``, because clients and earlier releases rely on its format.
+not part of ``taken_at``, because clients rely on its format.
 
 A TakenKey is a position in this order.
 """

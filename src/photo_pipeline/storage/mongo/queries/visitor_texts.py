@@ -42,7 +42,7 @@ def readable_condition(name: str) -> Document:
 
 
 def _keeps(group: Group) -> Document:
-    if group in _DEFAULT_GROUPS:  # early releases stored no list
+    if group in _DEFAULT_GROUPS:  # a stored preset may have no list
         return {_KEPT_GROUPS: {"$in": [group, None]}}
     return {_KEPT_GROUPS: group}
 
@@ -52,7 +52,7 @@ def _given_by_client(name: str) -> list[Document]:
     conditions: list[Document] = [
         {f"text_layers.upload.{name}": _EXISTS},
         {f"text_layers.edits.{name}": _EXISTS},
-        # Earlier releases stored no layers; see ``TextLayers.unexplained``.
+        # Stored photos may have no layers; see ``TextLayers.unexplained``.
         {f"texts.{name}": _EXISTS, f"text_layers.sidecar.{name}": None},
     ]
     if name == ALT_TEXT:

@@ -15,7 +15,7 @@ const isMissing = ({ over, file }) => !over && !file;
 const ownOf = (batch) => earlier.filter((entry) => entry.batch === batch.id);
 
 const known = interrupted().then((found) => {
-  const unnamed = newKey(); // earlier releases stored no batch id
+  const unnamed = newKey(); // a stored entry may lack the batch id
   earlier = found.map((entry) => ({ ...entry, batch: entry.batch ?? unnamed }));
 });
 
