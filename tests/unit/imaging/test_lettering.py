@@ -4,10 +4,12 @@
 import hashlib
 import io
 import re
+import struct
 import subprocess
 import sys
 import unicodedata
 from base64 import b64encode
+from collections.abc import Callable
 from importlib.resources import files
 from pathlib import Path
 
@@ -47,8 +49,7 @@ LINES = {
 
 
 def characters(font: str) -> set[int]:
-    ranges = Font(FOLDER.joinpath(font).read_bytes()).ranges
-    return {code for first, last in ranges for code in range(first, last + 1)}
+    return set(Font(FOLDER.joinpath(font).read_bytes()).code_points)
 
 
 def test_the_readme_lists_the_font_files() -> None:
@@ -75,7 +76,7 @@ def test_the_readme_lists_the_characters() -> None:
 
 
 @pytest.mark.parametrize("font", FONTS)
-def test_ranges_list_exactly_the_drawable_characters(font: str) -> None:
+def test_font_lists_exactly_the_drawable_characters(font: str) -> None:
     """Compare with what FreeType draws for a noncharacter, which no font has."""
     data = io.BytesIO(FOLDER.joinpath(font).read_bytes())
     face = ImageFont.truetype(data, 20, layout_engine=ImageFont.Layout.BASIC)
@@ -227,6 +228,46 @@ def test_character_map_of_the_basic_plane_matches_freetype(script: str) -> None:
     nothing = bytes(face.getmask("\uffff"))
     for char in filter(str.isalpha, map(chr, range(0x600, 0xE80))):
         assert (char in font) == (bytes(face.getmask(char)) != nothing), char
+
+
+def as_collection(font: bytes) -> bytes:
+    """Return a collection of *font* alone. The tables keep their offsets; the directory moves."""
+    header = struct.pack(">4sIII", b"ttcf", 0x10000, 1, len(font))
+    return header + font[len(header) :] + font
+
+
+def as_symbol_font(font: bytes) -> bytes:
+    """Return *font* with each character map marked as Windows' symbols, as in Wingdings."""
+    changed = bytearray(font)
+    (cmap_at,) = struct.unpack_from(">8xI", font, font.index(b"cmap"))
+    (map_count,) = struct.unpack_from(">2xH", font, cmap_at)
+    for index in range(map_count):
+        struct.pack_into(">HH", changed, cmap_at + 4 + 8 * index, 3, 0)
+    return bytes(changed)
+
+
+def test_collection_is_drawn_with_its_first_font() -> None:
+    collection = b64encode(as_collection(noto.font_file("Thai").read_bytes())).decode()
+    WatermarkParameters(text="สม", fonts=[collection])
+    assert letters("สม", 60, [collection]) == letters("สม", 60, [noto.font_base64("Thai")])
+
+
+@pytest.mark.parametrize(
+    ("change", "message"),
+    [
+        (lambda font: b"", "not a TrueType or OpenType font"),
+        (lambda font: font[:100], "not a TrueType or OpenType font"),
+        (lambda font: b"wOFF" + font[4:], "not a TrueType or OpenType font"),
+        (lambda font: font.replace(b"cmap", b"cmaq", 1), "not a TrueType or OpenType font"),
+        (lambda font: font.replace(b"head", b"heaa", 1), "the font is damaged"),
+        (as_symbol_font, "has no Unicode characters"),
+    ],
+    ids=["empty", "cut", "web font", "no character map", "no header", "symbols"],
+)
+def test_unusable_font_is_refused(change: Callable[[bytes], bytes], message: str) -> None:
+    font = b64encode(change(noto.font_file("Thai").read_bytes())).decode()
+    with pytest.raises(ValueError, match=message):
+        WatermarkParameters(text="Ada", fonts=[font])
 
 
 def test_recipe_depends_on_installed_fonts_only_if_the_text_does(tmp_path: Path) -> None:

@@ -237,8 +237,11 @@ def _composed(text: str) -> str:
 
 @lru_cache(maxsize=CACHED_FONTS)
 def sized_font(font: Font, size: float, engine: Layout = Layout.BASIC) -> FreeTypeFont:
-    """Open *font* at a size in pixels; raise OSError if FreeType cannot read it."""
-    sized = ImageFont.truetype(io.BytesIO(font.data), size, layout_engine=engine)
+    """Open *font* at a size in pixels; raise OSError if FreeType cannot read it.
+
+    The encoding refuses symbol fonts such as Wingdings, whose characters would be drawn as boxes.
+    """
+    sized = ImageFont.truetype(io.BytesIO(font.data), size, encoding="unic", layout_engine=engine)
     if font.regular_axes:
         sized.set_variation_by_axes(list(font.regular_axes))
     return sized

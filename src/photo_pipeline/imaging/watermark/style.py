@@ -65,7 +65,7 @@ def _valid_font(font: str) -> str:
     try:
         lettering.sized_font(read_font(font), lettering.REFERENCE_PX)
     except OSError as error:
-        raise ValueError(f"invalid font: {error}") from None
+        raise ValueError(f"the font is damaged, or has no Unicode characters: {error}") from None
     except ValueError:
         _check_base64(font, FONT_FILES)
         raise
