@@ -1,6 +1,7 @@
-"""Read EXIF with Pillow, and write the few tags that a rendition keeps (CIPA DC-008)."""
+"""Read EXIF, and write the few tags that a rendition keeps, with Pillow (CIPA DC-008)."""
 
 import io
+import math
 import struct
 import warnings
 from collections.abc import Iterator, Mapping
@@ -11,14 +12,7 @@ from PIL.TiffImagePlugin import SUBIFD, IFDRational, ImageFileDirectory_v2
 
 from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, BrokenContainerError
-from photo_pipeline.imaging.containers.tiff import (
-    BIG_TIFF,
-    COUNT_BYTES,
-    ENTRY_BYTES,
-    MAX_PREVIEWS,
-    OFFSET_BYTES,
-    is_reduced,
-)
+from photo_pipeline.imaging.containers.tiff import BIG_TIFF, MAX_PREVIEWS, is_reduced
 from photo_pipeline.imaging.metadata.iptc import flag_edited, read_digest
 from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
 from photo_pipeline.imaging.metadata.xmp import LISTS
@@ -32,7 +26,6 @@ ASCII: Final = 2
 SHORT: Final = 3
 LONG: Final = 4
 RATIONAL: Final = 5
-UNDEFINED: Final = 7
 UTF8: Final = 129  # new in Exif 3.0
 
 _NUMBER_FORMATS: Final = {SHORT: "<H", LONG: "<I", RATIONAL: "<II"}
@@ -275,62 +268,60 @@ def _text(type_: int, value: Any) -> str:
         text = str(value)
     if type_ == ASCII:
         return text
-    packed = _packed(type_, text)
-    if not packed:
-        return ""
-    numbers = struct.unpack(_NUMBER_FORMATS[type_], packed)
-    return "/".join(map(str, numbers))
+    return "/".join(map(str, _numbers(type_, text)))
+
+
+def _numbers(type_: int, text: str) -> tuple[int, ...]:
+    """Return the integer or fraction in *text*; nothing if it does not fit into a tag of *type_*.
+
+    A fraction is reduced, because Pillow writes 28/10 as 14/5, and the privacy check compares a
+    rendition's texts with those of its source.
+    """
+    parts = text.split("/")
+    if type_ == RATIONAL and len(parts) == 1:
+        parts.append("1")
+    try:
+        numbers = tuple(map(int, parts))
+        struct.pack(_NUMBER_FORMATS[type_], *numbers)  # checks their count and range
+    except (ValueError, struct.error):
+        return ()
+    if type_ != RATIONAL:
+        return numbers
+    divisor = math.gcd(*numbers) or 1  # cameras write 0/0 for an unknown value
+    return tuple(number // divisor for number in numbers)
 
 
 def make_exif(fields: Mapping[str, str], orientation: int | None = None) -> bytes:
     """Return a TIFF structure with *fields*, or b"" if EXIF has no tag for any of them.
 
     Equal fields give equal bytes. Texts are UTF-8, as the Metadata Working Group advises.
+    ``Image.Exif`` takes no types, and would write a lens such as "Voigtländer" as numbers or with
+    a question mark. So this uses Pillow's directories.
     """
-    main: dict[int, tuple[int, bytes]] = {}
-    exif_ifd: dict[int, tuple[int, bytes]] = {}
+    main = ImageFileDirectory_v2(HEAD)
+    exif_ifd = ImageFileDirectory_v2(HEAD, group=IFD.Exif)
     for tag, (field, type_) in FIELDS.items():
-        if value := _packed(type_, fields.get(field, "")):
+        value = _tag_value(type_, fields.get(field, ""))
+        if value is not None:
             directory = main if tag in IN_IFD0 else exif_ifd
-            directory[tag] = type_, value
+            directory.tagtype[tag] = type_
+            directory[tag] = value
     if orientation is not None:
-        main[Base.Orientation] = SHORT, struct.pack("<H", orientation)
+        main[Base.Orientation] = orientation
     if not exif_ifd:
-        return HEAD + _directory(main, len(HEAD)) if main else b""
-    exif_ifd[EXIF_VERSION] = UNDEFINED, VERSION
-    main[IFD.Exif] = LONG, b"\0\0\0\0"  # a placeholder, to measure the directory
-    offset = len(HEAD) + len(_directory(main, len(HEAD)))
-    main[IFD.Exif] = LONG, struct.pack("<I", offset)
-    return HEAD + _directory(main, len(HEAD)) + _directory(exif_ifd, offset)
+        return HEAD + main.tobytes(len(HEAD)) if main else b""
+    exif_ifd[EXIF_VERSION] = VERSION
+    main[IFD.Exif] = 0  # a placeholder, to measure the directory
+    offset = len(HEAD) + len(main.tobytes(len(HEAD)))
+    main[IFD.Exif] = offset
+    return HEAD + main.tobytes(len(HEAD)) + exif_ifd.tobytes(offset)
 
 
-def _packed(type_: int, text: str) -> bytes | None:
-    """Return the value of a tag, or None if *text* is empty or does not fit."""
-    if not text:
-        return None
+def _tag_value(type_: int, text: str) -> bytes | int | IFDRational | None:
+    """Return the value for a tag of *type_*, or None if *text* is empty or does not fit."""
     if type_ == ASCII:
-        return text.encode() + b"\0"
-    numbers = text.split("/")
-    if type_ == RATIONAL and len(numbers) == 1:
-        numbers.append("1")
-    try:
-        return struct.pack(_NUMBER_FORMATS[type_], *map(int, numbers))
-    except (ValueError, struct.error):
+        return text.encode() or None
+    numbers = _numbers(type_, text)
+    if not numbers:
         return None
-
-
-def _directory(entries: Mapping[int, tuple[int, bytes]], start: int) -> bytes:
-    """Return a directory at offset *start*, followed by the values that do not fit into it."""
-    values = b""
-    entries_end = start + COUNT_BYTES + ENTRY_BYTES * len(entries)
-    values_start = entries_end + OFFSET_BYTES  # after the offset of the next directory
-    directory = struct.pack("<H", len(entries))
-    for tag, (type_, value) in sorted(entries.items()):
-        count = 1 if type_ in _NUMBER_FORMATS else len(value)
-        directory += struct.pack("<HHI", tag, type_, count)
-        if len(value) > OFFSET_BYTES:
-            directory += struct.pack("<I", values_start + len(values))
-            values += value + b"\0" * (len(value) % 2)
-        else:
-            directory += value.ljust(OFFSET_BYTES, b"\0")
-    return directory + b"\0\0\0\0" + values
+    return IFDRational(*numbers) if type_ == RATIONAL else numbers[0]

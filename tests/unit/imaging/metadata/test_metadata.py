@@ -11,6 +11,7 @@ from typing import Any
 
 import pytest
 from PIL import Image
+from PIL.ExifTags import IFD, Base
 from PIL.PngImagePlugin import PngInfo
 from pydantic import ValidationError
 
@@ -108,6 +109,28 @@ def test_exif_of_an_animated_webp_has_no_jpeg_header() -> None:
     data = save(frames[0], "WEBP", **options)
     # The structure itself (RFC 9649, 2.7), without the prefix that it has in a JPEG.
     assert data[data.index(b"EXIF") + 8 :].startswith(make_exif(EVERYTHING))
+
+
+def test_text_in_the_exif_directory_is_utf8_of_the_type_ascii() -> None:
+    exif = Image.Exif()
+    exif.load(make_exif({"lens_model": "Voigtländer"}))
+    lens = exif.get_ifd(IFD.Exif)[Base.LensModel]
+    assert lens == "Voigtländer".encode().decode("latin-1")  # Pillow decodes ASCII as Latin-1
+
+
+@pytest.mark.parametrize(
+    ("numbers", "kept"),
+    [((28, 10), "14/5"), ((10, 1250), "1/125"), ((0, 10), "0/1"), ((0, 0), "0/0")],
+)
+def test_unreduced_fraction_is_no_leak(numbers: tuple[int, int], kept: str) -> None:
+    """Cameras write such fractions, and stored renditions have them too."""
+    exif = make_exif({"f_number": "77/13"})
+    exif = exif.replace(struct.pack("<II", 77, 13), struct.pack("<II", *numbers))
+    unreduced = save(Image.new("RGB", (8, 8)), "JPEG", exif=b"Exif\0\0" + exif)
+    source = read_metadata(unreduced)
+    for rendition in (unreduced, written("JPEG", dict(source.fields))):
+        receipt = privacy(rendition, source, source.fields)
+        assert (receipt.found, receipt.kept) == ({}, {"f_number": kept})
 
 
 def test_equal_fields_give_equal_bytes_in_any_order() -> None:
