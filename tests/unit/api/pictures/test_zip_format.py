@@ -35,6 +35,7 @@ def test_every_program_reads_the_files_before_and_after_a_large_one(
     command = ["unzip", "-p", path, "*.jpg"]
     assert subprocess.run(command, capture_output=True, check=True).stdout == text
     if first < LARGE:
+        subprocess.run(["unzip", "-tq", path], capture_output=True, check=True)
         assert b"\x01\x00\x10\x00" not in path.read_bytes()  # no ZIP64 where nothing needs it
 
 
@@ -47,6 +48,13 @@ def test_more_files_than_the_old_format_can_count(tmp_path: Path) -> None:
         assert len(read.infolist()) == 70_000
     listed = subprocess.run(["unzip", "-l", path], capture_output=True, check=True).stdout
     assert b"70000 files" in listed
+
+
+def test_name_is_written_as_utf8_even_if_dos_has_its_letters() -> None:
+    zipped = ZipWriter()
+    header = zipped.begin("Fähre.jpg", AT, size=0, crc=0)
+    assert "Fähre.jpg".encode() in header
+    assert "Fähre.jpg".encode() in zipped.end()
 
 
 def test_names_are_unique_and_valid_on_every_system() -> None:
