@@ -1,7 +1,8 @@
 """Webhook signatures of Standard Webhooks 1.0.0: HMAC-SHA256 over id, timestamp and body.
 
 https://github.com/standard-webhooks/standard-webhooks/blob/main/spec/standard-webhooks.md
-Receivers can verify them with its libraries, or with ten lines of code.
+Receivers can verify them with its libraries, or with ten lines of code. Signing is one call of
+``hmac``, so the package standardwebhooks would save nothing here.
 """
 
 import hmac

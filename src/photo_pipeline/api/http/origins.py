@@ -3,6 +3,7 @@
 A browser keeps a page from reading a cross-origin response, but still sends the request. So a form
 or a plain POST could change state, and a page can even read from a WebSocket. The API refuses both,
 unless the operator has allowed the origin. Other clients send no ``Origin`` and are not restricted.
+aiohttp-cors only sets the headers of responses, and refuses neither.
 """
 
 from collections.abc import Collection

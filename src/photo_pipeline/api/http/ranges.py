@@ -2,6 +2,9 @@
 
 Stored files have a strong ETag and no date, so conditions on dates are ignored. A request for one
 range of bytes gets this range; any other range request gets the whole file.
+
+aiohttp evaluates these headers only in ``FileResponse``, which needs a local path and derives its
+ETag from the file's time.
 """
 
 import re

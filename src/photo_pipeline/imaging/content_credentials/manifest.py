@@ -3,7 +3,9 @@
 The manifest contains no time, location, person or data of the upload, not even the upload's own
 manifest. All ids are content hashes, so the same rendition always gives the same bytes.
 
-Hand-written because the manifests that c2pa-python writes are 7 times as large.
+Hand-written because c2pa-python salts its manifests, so each signing gives other bytes. A rendition
+is stored under a key from its recipe, so a repeated delivery could replace the bytes whose hash has
+been recorded. The library's manifests are also 1.9 times as large.
 
 Sources: C2PA 2.4, and version 0.2 of its "Additional Conformance Requirements".
 

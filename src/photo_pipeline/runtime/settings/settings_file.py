@@ -1,6 +1,7 @@
-"""Read a file of ``NAME=value`` lines, as people write them for shells, Docker and systemd.
+r"""Read a file of ``NAME=value`` lines, as people write them for shells, Docker and systemd.
 
-python-dotenv skips an invalid line with a warning, and would so drop a setting such as the keys.
+python-dotenv turns ``\n`` in a quoted password into a line break, lets an open quote swallow later
+settings, and skips an invalid line with only a warning.
 Errors name only the line's number, because the line may have a secret.
 """
 

@@ -3,7 +3,8 @@
 Settings, presets, forms, queries and the command line all read their values here, so that a
 spelling that works in one place works in all. Every function raises ValueError with a message
 for people, without the value itself, which may be a secret.
-pydantic's ``ByteSize`` and ``timedelta`` cover few of these spellings, and no pixel units or lists.
+
+pydantic's ``ByteSize`` reads "1,5 GB" and "1,000,000" as one byte, and pytimeparse lacks "500ms".
 """
 
 import io

@@ -2,6 +2,7 @@
 
 S3 permits any key, but the S3 client treats keys as paths: it ends a listing at ``//``, ``/./`` or
 a control character, and drops a leading slash. So listings and such keys bypass the client.
+botocore's client could list them, but it blocks, and takes 24 MB.
 """
 
 import asyncio

@@ -1,9 +1,10 @@
 """Delete the versions that a bucket keeps of deleted and replaced objects.
 
 In a bucket with versions the S3 client only hides an object: whoever knows the version can still
-read its bytes. obstore cannot list or delete versions, and botocore's client blocks.
+read its bytes. obstore cannot list or delete versions.
 
 Google Cloud Storage calls versions generations, and has its own elements and parameters for them.
+botocore's client does not know these, and it blocks.
 """
 
 import asyncio

@@ -1,5 +1,7 @@
 """Build YuNet as ONNX from the weights inside libfacedetection, its authors' C++ library.
 
+This is the only source of a face model where a network refuses the hub.
+
 The weights are those of OpenCV's ``face_detection_yunet_2023mar.onnx``, rounded to three digits.
 The library is read as data and never run, because its code needs AVX2, rounds scores to percent,
 and is slower than onnxruntime.

@@ -1,7 +1,8 @@
 """Restrict the files, processes and TCP ports that a process can use: landlock(7).
 
-The ``landlock`` package is a pre-release without TCP rules and scopes, so this module makes the
-three system calls itself. Constants are from <linux/landlock.h>, and equal on every platform.
+The package landlockpy could do this, but it is at version 0.2 and hardly used, which is too little
+for a security barrier. So this module makes the three system calls itself. Constants are from
+<linux/landlock.h>, and equal on every platform.
 """
 
 import ctypes

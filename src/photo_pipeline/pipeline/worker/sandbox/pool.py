@@ -1,4 +1,8 @@
-"""Keep a fixed number of warm child processes, and replace those that fail."""
+"""Keep a fixed number of warm child processes, and replace those that fail.
+
+``ProcessPoolExecutor`` cannot kill the one child that exceeds its time, and a child that dies fails
+all tasks of the pool. It also unpickles results, which a compromised child could use to run code.
+"""
 
 import asyncio
 import time

@@ -2,7 +2,8 @@
 
 The filter is a BPF program. It sees the architecture, number and arguments of each call, but cannot
 follow pointers. It is a denylist, because the calls that libraries need vary between versions.
-It is assembled here because pyseccomp needs libseccomp and was last released in 2021.
+It is assembled here because pyseccomp was last released in 2021, needs the system's libseccomp, and
+cannot state "neither 0 nor this process" as one rule.
 """
 
 import ctypes
