@@ -5,7 +5,7 @@ import re
 from dataclasses import replace
 from pathlib import Path
 
-from support.deployment.installation import TRIAL, new_installation, released_manual
+from support.deployment.installation import TRIAL, new_installation
 from support.deployment.photos import assert_found, assert_whole, upload
 from support.manual import blocks, page, section
 
@@ -15,7 +15,7 @@ OLD_IMAGE_VARIABLE = "CLUSTER_CHECK_OLD_IMAGE"
 
 
 async def test_upgrade_and_removal_lose_nothing(tmp_path: Path) -> None:
-    with new_installation(tmp_path, released_manual()) as cluster:
+    with new_installation(tmp_path) as cluster:
         old = replace(cluster, image=os.environ.get(OLD_IMAGE_VARIABLE, cluster.image))
         old.check_out_release(RELEASE)
         name, _, tag = old.image.rpartition(":")
@@ -48,7 +48,7 @@ async def test_upgrade_and_removal_lose_nothing(tmp_path: Path) -> None:
         cluster.run(cluster.localize(protect))
         cluster.check_out()
         cluster.run(cluster.commands("Upgrade", 1).replace("my-photos", TRIAL))
-        cluster.attempt(cluster.commands("Single node"), stop_at_error=False)
+        cluster.attempt(cluster.commands("Install", 1), stop_at_error=False)
         async with cluster.api(key) as http:
             await assert_whole(http, [photo_id, await upload(http, "rocket-adobe-rgb.jpg")])
             await assert_found(http, "a cup of coffee", photo_id)

@@ -1,15 +1,14 @@
-"""The files and scripts with which 0.8.0's manual grows a site keep working."""
+"""Plain Compose grows through the files that deploy/compose/option adds."""
 
 from pathlib import Path
 
 import pytest
 
-from support.deployment.containers import copy_deployment, read_compose, role_services
+from support.deployment.containers import read_compose, role_services
 from support.deployment.site import (
     EACH_STAGE,
     MORE_WORKERS,
     PUBLISH,
-    SEND,
     add_program,
     follow,
     run_commands,
@@ -18,33 +17,6 @@ from support.manual import blocks, page
 
 UPGRADE = blocks("sh", page("operations/upgrade"))[1]
 PASSWORDS = ("RABBITMQ_PASSWORD", "MONGO_PASSWORD", "MONGO_ROOT_PASSWORD")
-MOVE = "deploy/compose/move-photos photos https://s3.example.net"
-ENGINE = """
-echo "docker $*" >>calls
-case "$*" in
-  inspect*) echo "$PWD/volume" ;;
-  *" ps "*) echo api ;;
-  *"api PHOTO_PRESETS_FILE") echo /run/site/presets.toml ;;
-  *"api PHOTO_STORAGE_URL") echo file:///var/lib/photo-pipeline/photos ;;
-  *verify*) exit "${VERIFY_STATUS:-0}" ;;
-esac
-"""
-RCLONE = """
-echo "rclone $*" >>calls
-case $1 in
-  lsf) ls bucket ;;
-  sync) touch bucket/originals ;;
-esac
-"""
-
-
-@pytest.fixture
-def moving(site: Path) -> Path:
-    """Return a site with a volume and a bucket, whose programs only record their calls."""
-    add_program(site, "docker", ENGINE)
-    add_program(site, "rclone", RCLONE)
-    follow(site, "mkdir -p bucket volume/storage-ids volume/originals; touch volume/originals/a")
-    return site
 
 
 def test_concurrency_does_not_follow_into_separate_stages(site: Path) -> None:
@@ -105,56 +77,6 @@ def test_default_password_in_a_volume_is_refused(site: Path, password: str) -> N
     add_program(site, "docker", f'echo "$*" | grep {password}')
     assert "still accepts its default password" in run_commands(site, PUBLISH).stderr
     assert "servers.yml" not in (site / ".env").read_text()
-
-
-def test_worker_gets_all_settings_but_no_other_secrets(site: Path, tmp_path: Path) -> None:
-    worker = tmp_path / "photo-pipeline"
-    worker.mkdir()
-    copy_deployment(worker)
-    add_program(site, "ssh", 'cd ..; shift; "$@"')
-    follow(site, "echo PHOTO_UNSAFE_MODEL=our/model >>.env; echo VISION_KEY=key >pipeline.env")
-    follow(site, "cp site/backup.env site/backup.env~")
-
-    follow(site, PUBLISH + SEND + SEND)
-
-    first = read_compose(folder=site, COMPOSE_PROFILES="tools")["services"]
-    (service,) = read_compose(folder=worker, COMPOSE_PROFILES="tools")["services"].values()
-    assert service["command"] == ["--role", "workers"]
-    assert service["environment"] == first["api"]["environment"]
-    assert service["build"]["args"] == first["api"]["build"]["args"]
-    assert "ports" not in service
-    sent = follow(site, "deploy/compose/pack-worker")
-    assert first["backup"]["environment"]["RESTIC_PASSWORD"] not in sent
-    assert first["mongo"]["environment"]["MONGO_INITDB_ROOT_PASSWORD"] not in sent
-
-
-@pytest.mark.parametrize(
-    ("before", "message"),
-    [
-        ("touch bucket/snapshots", "is not empty"),
-        ("rmdir volume/storage-ids", "lacks storage-ids"),
-        (MOVE, "already moved"),
-        (f"{MOVE}; mv volume/moved/* volume; rmdir volume/moved", "is not empty"),
-        ("exec 8>volume/backup.lock; flock 8", "a backup"),
-    ],
-    ids=["foreign-bucket", "empty-volume", "twice", "restored-volume", "backup"],
-)
-def test_move_deletes_nothing_in_a_bucket_in_use(moving: Path, before: str, message: str) -> None:
-    process = run_commands(moving, f"{before}; rm -f calls; {MOVE}")
-    assert message in process.stderr
-    assert "rclone sync" not in (moving / "calls").read_text()
-
-
-def test_failed_move_restarts_the_site_and_can_be_repeated(moving: Path) -> None:
-    settings = moving / "site/settings.env"
-
-    assert run_commands(moving, f"VERIFY_STATUS=1 {MOVE}").returncode
-    assert (moving / "calls").read_text().endswith("docker compose up --detach\n")
-    assert "PHOTO_STORAGE_URL" not in settings.read_text()
-
-    follow(moving, MOVE)
-    assert "PHOTO_STORAGE_URL='s3://photos?" in settings.read_text()
-    assert [path.name for path in (moving / "volume").iterdir()] == ["moved"]
 
 
 @pytest.mark.parametrize("step", ["pull", "build"])

@@ -214,7 +214,7 @@ def test_repeated_command_changes_nothing(site: Path) -> None:
         (f"{OPTION} add presets.yml", "site/presets.toml"),
         (f"{OPTION} add pgvector.yml", "remove small.yml"),
         (f"{OPTION} add varnish.yml typo.yml", "typo.yml does not exist"),
-        (f"{OPTION} add worker.yml", "pack-worker"),
+        (f"{OPTION} add worker.yml", "add-machine"),
         (f"{OPTION} remove compose.yml", "needs compose.yml"),
         (f"{OPTION} varnish.yml", "usage"),
         (f"COMPOSE_FILE=compose.yml {OPTION} add varnish.yml", "overrides .env"),

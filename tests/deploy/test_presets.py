@@ -1,9 +1,8 @@
-"""Compose and Kubernetes mount the presets so that the API sees their changes."""
+"""Plain Compose mounts the presets so that the API sees their changes."""
 
 from pathlib import Path
 
 from support.deployment.containers import read_compose, role_services
-from support.deployment.manifests import OWN_PRESETS, instructions, roles
 from support.paths import ROOT
 
 READERS = {"api", "archive"}
@@ -21,17 +20,3 @@ def test_compose_mounts_the_folder_of_the_presets() -> None:
         )
         assert (mount["source"], mount["target"]) == (str(ROOT / "presets"), str(file.parent))
         assert mount["read_only"]
-
-
-def test_kubernetes_mounts_the_whole_config_map() -> None:
-    guide = instructions("presets")
-    found = set()
-    for name, workload in roles(OWN_PRESETS).items():
-        for file in (v["value"] for v in workload.main["env"] if v["name"] == "PHOTO_PRESETS_FILE"):
-            found.add(name)
-            folder = str(Path(file).parent)
-            (mount,) = (m for m in workload.main["volumeMounts"] if m["mountPath"] == folder)
-            (volume,) = (v for v in workload.pod["volumes"] if v["name"] == mount["name"])
-            assert "subPath" not in mount
-            assert f"create configmap {volume['configMap']['name']} " in guide
-    assert found == READERS

@@ -9,8 +9,8 @@
 #         - PHOTO_ARCHIVE_URL=s3://my-bucket/archive?region=eu-central-1
 #
 # Put the bucket's key into the site's settings.env, as PHOTO_S3_ACCESS_KEY_ID and PHOTO_S3_SECRET_ACCESS_KEY, so that a
-# restore brings it back. On EKS, you can give the service account a role instead (IRSA or Pod Identity). A cluster without
-# the component site needs a Secret:
+# restore brings it back. On EKS, you can give the service account a role instead (IRSA or Pod Identity). Or keep the key out of
+# the backups, in a Secret:
 #
 #   kubectl -n photo-pipeline create secret generic photo-storage --from-literal=access-key-id=… --from-literal=secret-access-key=…
 #

@@ -1,5 +1,5 @@
 # Gives every role the settings and presets of a folder from `photo-pipeline init`. deploy/site-secrets puts that folder
-# into the cluster: docs/operations/kubernetes.md#install. Do not combine it with the component presets.
+# into the cluster: docs/operations/kubernetes.md#install.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 

@@ -44,7 +44,7 @@ CUSTOM_KINDS: Final = (
 
 SERVERS: Final = ("rabbitmq", "mongo")
 
-USER_CONFIG_MAPS: Final = frozenset({"private-ca", "photo-presets", "photo-trust-list"})
+USER_CONFIG_MAPS: Final = frozenset({"private-ca", "photo-trust-list"})
 """The ConfigMaps that the user creates, following docs/operations/kubernetes.md."""
 
 

@@ -14,19 +14,20 @@ from photo_pipeline.site.next_steps import Platform
 from photo_pipeline.site.preparation import prepare
 from support.deployment.containers import copy_deployment, read_compose
 from support.deployment.recorded_clone import apply_settings, new_clone
-from support.deployment.site import (
-    EACH_STAGE,
-    MORE_WORKERS,
-    PUBLISH,
-    SEND,
-    add_program,
-    follow,
-)
+from support.deployment.site import EACH_STAGE, MORE_WORKERS, PUBLISH, follow
 from support.manual import blocks, page
 
 OPTION = "deploy/compose/option"
 VISION = blocks("yaml", page("guides/own-check"))[0]
 BUCKET = "PHOTO_STORAGE_URL='s3://photos?endpoint=https://s3.example.net&region=eu'"
+FURTHER_MACHINE = r"""
+tar --create --exclude='*backup.env*' site | tar --extract --directory=../photo-pipeline
+grep -Ev '^(COMPOSE_FILE|MONGO_ROOT_PASSWORD|PGVECTOR_PASSWORD|PHOTO_API_KEY)=' .env \
+  >../photo-pipeline/.env
+files=compose.yml:deploy/compose/small.yml:deploy/compose/site.yml:deploy/compose/worker.yml
+echo "COMPOSE_FILE=$files" >>../photo-pipeline/.env
+"""
+"""Writes the files that a further machine of such a site has."""
 
 
 def lines(file: str, *texts: str) -> str:
@@ -190,8 +191,7 @@ def test_further_machine_stays_a_worker(old_site: Path, monkeypatch: pytest.Monk
     worker = old_site.with_name("photo-pipeline")
     worker.mkdir()
     copy_deployment(worker)
-    add_program(old_site, "ssh", 'cd ..; shift; "$@"')
-    follow(old_site, MORE_WORKERS + PUBLISH + SEND)
+    follow(old_site, MORE_WORKERS + PUBLISH + FURTHER_MACHINE)
     monkeypatch.chdir(worker)
     keys = Path("site/keys").read_text()
 

@@ -263,6 +263,16 @@ def test_only_the_backups_mount_the_copy_of_the_bucket(clone: RecordedClone) -> 
     assert mounts == dict.fromkeys(("backup", "nightly"), str(BUCKET_COPY_VOLUME))
 
 
+def test_refused_move_neither_pauses_nor_changes_the_site(clone: RecordedClone) -> None:
+    """tests/unit/site has the reasons for which the step refuses a bucket or a volume."""
+    result = clone.run(MOVE, BUCKET_KEY, FAIL_AT="* move copy *")
+
+    assert result.status == 1
+    assert "the site keeps its volume" in result.output
+    assert " move copy " in result.calls[-1]
+    assert "PHOTO_STORAGE_URL" not in SETTINGS.read_text()
+
+
 def test_failed_move_resumes_the_site_with_its_volume(clone: RecordedClone) -> None:
     failed = clone.run(MOVE, BUCKET_KEY, FAIL_AT="* finish *")
     assert failed.has_order(
@@ -297,6 +307,7 @@ def test_further_machine_gets_the_settings_but_no_other_secrets(clone: RecordedC
     worker.add_programs()
     assert "first run: ./photo-pipeline move-photos" in clone.run(ADD_MACHINE).output
     clone.add_settings("PHOTO_STORAGE_URL=s3://photos", "PHOTO_CONCURRENCY=2")
+    clone.add_settings("PHOTO_UNSAFE_MODEL=our/model")
     shutil.copy("site/backup.env", "site/backup.env~")
     Path("pipeline.env").write_text("VISION_KEY=key\n")
 
@@ -308,6 +319,8 @@ def test_further_machine_gets_the_settings_but_no_other_secrets(clone: RecordedC
     assert service["command"] == ["--role", "workers"]
     assert service["environment"] == first["api"]["environment"]
     assert service["mem_limit"] == first["api"]["mem_limit"]
+    assert service["build"]["args"] == first["api"]["build"]["args"]
+    assert "ports" not in service
     files = [worker.folder / ".env", *(worker.folder / "site").iterdir()]
     sent = "".join(path.read_text() for path in files)
     env = DotEnv.read()

@@ -1,10 +1,8 @@
 """Follow the manual's Kubernetes commands on a real API server: upgrades, changes and backups."""
 
-import base64
 import json
 import shutil
 from collections.abc import AsyncIterator
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
@@ -14,12 +12,7 @@ import yaml
 
 from released.pin import unpack
 from released.releases import has_commit, latest_first, since
-from support.deployment.installation import (
-    LAST_WITHOUT_FOLDER,
-    TRIAL,
-    Installation,
-    released_manual,
-)
+from support.deployment.installation import TRIAL, Installation
 from support.deployment.manifests import IMAGE, render
 from support.manual import blocks, page, section
 from support.servers.kubernetes_api import kubernetes_api
@@ -74,12 +67,6 @@ def _install(cluster: Installation, release: str) -> None:
         lines = blocks("sh", section(manual, "Single node"))[0].splitlines()
     script = "\n".join(line for line in lines if "kubectl" in line and "port-forward" not in line)
     cluster.run(cluster.localize(script).replace(f"-k {TRIAL}", "-k my-photos"))
-
-
-def _released_installation(cluster: Installation) -> str:
-    if not has_commit(LAST_WITHOUT_FOLDER):
-        pytest.skip("needs the repository with its history")
-    return replace(cluster, manual=released_manual()).commands("Single node")
 
 
 def _upgrade(cluster: Installation) -> None:
@@ -148,7 +135,7 @@ def test_upgrade_with_prune_keeps_the_data(cluster: Installation, release: str) 
         assert thing["metadata"]["annotations"] == expected["annotations"]
 
     # Repeating the installation does not end the protection.
-    cluster.attempt(_released_installation(cluster), stop_at_error=False)
+    cluster.attempt(cluster.commands("Install", 1), stop_at_error=False)
     cluster.run(PRUNE)
     cluster.run(cluster.commands("Remove"))
     assert _data(cluster) == before
@@ -296,19 +283,3 @@ async def test_backup_is_repeated_only_after_a_disruption(cluster: Installation)
 
     await until(lambda: has_failed() or waiting_pods(), interval_s=1)
     assert not waiting_pods()
-
-
-def test_make_secret_works_as_in_the_manual_of_0_3(cluster: Installation) -> None:
-    cluster.check_out()
-    cluster.run(f"kubectl create namespace {cluster.namespace}")
-    result = cluster.attempt(f"{TRIAL}/make-secret | kubectl apply -f -")
-    assert result.returncode == 0, result.stderr
-    secrets = {each["metadata"]["name"]: each["data"] for each in cluster.get("secrets")}
-    assert set(secrets) == {"photo-pipeline", "photo-api-keys"}
-    assert base64.b64decode(secrets["photo-api-keys"]["admin"]).decode() in result.stderr.split()
-
-    # A second installation still takes its namespace from kubectl.
-    other = f"{cluster.namespace}-other"
-    cluster.run(f"kubectl create namespace {other}")
-    cluster.run(f"{TRIAL}/make-secret | kubectl -n {other} create -f -")
-    assert "photo-api-keys" in cluster.run(f"kubectl -n {other} get secrets")

@@ -27,20 +27,12 @@ from support.waiting import until
 
 MANUAL: Final = page("operations/kubernetes")
 TRIAL: Final = f"deploy/{SINGLE_NODE}"
-LAST_WITHOUT_FOLDER: Final = "50d6067"
-"""The last release whose manual installed a cluster without the folder of `init`."""
 UNSAFE_MODEL_VARIABLE: Final = "CLUSTER_CHECK_UNSAFE_MODEL"
 """Names the image's NSFW model, if it lacks the default one."""
 SLOW_S: Final = 600
 """The deadline for anything that starts pods."""
 
 _NAMESPACE: Final = re.compile(r"(?<=-n )photo-pipeline|(?<=namespace[: ]) ?photo-pipeline")
-
-
-def released_manual() -> str:
-    """Return the page that the section "A cluster without a folder" refers to."""
-    (command,) = re.findall(rf"`(git show {LAST_WITHOUT_FOLDER}:\S+)`", MANUAL)
-    return subprocess.check_output(command.split(), cwd=ROOT, text=True)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +42,6 @@ class Installation:
     namespace: str
     folder: Path
     image: str
-    manual: str = MANUAL
 
     def localize(self, text: str) -> str:
         """Replace the manual's namespace in *text* with ours."""
@@ -81,7 +72,7 @@ class Installation:
 
     def commands(self, heading: str, index: int = 0) -> str:
         """Return a shell block of the manual."""
-        return self.localize(blocks("sh", section(self.manual, heading))[index])
+        return self.localize(blocks("sh", section(MANUAL, heading))[index])
 
     def attempt(self, script: str, *, stop_at_error: bool = True) -> subprocess.CompletedProcess:
         options = ["-e", "-o", "pipefail"] if stop_at_error else []
@@ -178,10 +169,10 @@ class Installation:
 
 
 @contextmanager
-def new_installation(folder: Path, manual: str = MANUAL) -> Iterator[Installation]:
+def new_installation(folder: Path) -> Iterator[Installation]:
     """Yield an installation whose namespace does not exist yet, and delete it afterwards."""
     image = os.environ.get("PIPELINE_IMAGE") or IMAGE
-    installation = Installation(f"photo-check-{uuid4().hex[:8]}", folder, image, manual)
+    installation = Installation(f"photo-check-{uuid4().hex[:8]}", folder, image)
     context = installation.run("kubectl config current-context").strip()
     show(f"\ncontext {context}, namespace {installation.namespace}, image {image}")
     try:

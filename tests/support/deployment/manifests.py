@@ -25,13 +25,12 @@ ENCRYPTED: Final = "overlays/production + tls"
 OWN_SERVERS: Final = "base + autoscaling + monitoring + tls"
 IN_S3: Final = "overlays/production + s3"
 SIGNED: Final = "overlays/production + credentials + trust-list + check"
-OWN_PRESETS: Final = "overlays/production + presets"
 ON_PGVECTOR: Final = "overlays/production + pgvector"
 SMALL_SITE: Final = "overlays/single-node + site + backup"
 SITE: Final = "overlays/production + site + backup"
 SITE_IN_S3: Final = "overlays/production + tls + s3 + site + check + backup"
 SITES: Final = (SMALL_SITE, SITE, SITE_IN_S3)
-VARIANTS: Final = (ENCRYPTED, OWN_SERVERS, IN_S3, SIGNED, OWN_PRESETS, ON_PGVECTOR, *SITES)
+VARIANTS: Final = (ENCRYPTED, OWN_SERVERS, IN_S3, SIGNED, ON_PGVECTOR, *SITES)
 """The same with optional components, as somebody would combine them."""
 S3_SETTINGS: Final = (
     "PHOTO_STORAGE_URL=s3://my-bucket/photos?region=eu-central-1",

@@ -59,9 +59,6 @@ echo SERVERS_ADDRESS=10.0.0.1 >> .env
 deploy/compose/option add servers.yml
 docker compose up --detach --wait
 """
-SEND = """
-deploy/compose/pack-worker | ssh worker tar --extract --same-permissions --directory=photo-pipeline
-"""
 WITHOUT_ENGINE = """
 docker() {  # runs the command of "docker compose run … api init" here, and ignores all others
   while [ $# != 0 ] && [ "$1" != init ]; do shift; done
