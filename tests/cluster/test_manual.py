@@ -147,7 +147,7 @@ def test_repeating_the_installation_changes_nothing(site: ClusterSite) -> None:
     cluster = site.cluster
     secrets, pods = cluster.get("secrets"), _uids(cluster)
     result = cluster.attempt(cluster.commands("Install", 1), stop_at_error=False)
-    assert result.stderr.count("already exists") == 2
+    assert result.stderr.count("already exists") == 1
     site.apply_folder()
     cluster.run("kubectl apply -k my-photos")
     assert (cluster.get("secrets"), _uids(cluster)) == (secrets, pods)

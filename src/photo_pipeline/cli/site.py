@@ -44,8 +44,9 @@ def init(
     | `keys` | the hashes of the keys `website`, `visitor`, `moderator` and `admin` |
     | `Caddyfile` | a proxy with TLS |
     | `backup.env` | the repository and the password of the backups |
+    | `console.key` | the key of `deploy/run-job`; only for `site` in a Kubernetes overlay |
 
-    The folder's group can read all files except `backup.env`. `--json` prints
+    The folder's group can read all files except the last two. `--json` prints
     `{"keys": {"website": …, "visitor": …, "moderator": …, "admin": …}}`.
     """
     from photo_pipeline.site.init import init_site

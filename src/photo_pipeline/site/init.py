@@ -17,6 +17,7 @@ from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.runtime.settings.restic import BACKUP_FILE, absolute_repository, looks_like_host
 from photo_pipeline.runtime.site_folder import FOLDER_MODE, SETTINGS_FILE
 from photo_pipeline.runtime.urls.public_url import PublicUrl
+from photo_pipeline.site.keys import write_cluster_key
 
 FILE_MODE: Final = 0o640
 BACKUP_FILE_MODE: Final = 0o600  # no role needs the backup's password
@@ -36,6 +37,8 @@ def init_site(
 ) -> int:
     """Write the files into *folder*, print the keys, and return the exit status."""
     keys = write_site(folder, url=url, origins=origins, repository=repository)
+    if _is_in_overlay(folder.absolute()):
+        write_cluster_key(folder)
     public_url, _ = _parse_urls(url, origins)
     report = json.dumps({"keys": keys}) if as_json else _report(folder.absolute(), public_url, keys)
     print(report)  # noqa: T201  # the result
@@ -143,10 +146,14 @@ def _write(path: Path, text: str, mode: int) -> None:
         file.write(text)
 
 
+def _is_in_overlay(folder: Path) -> bool:
+    return folder.name == "site" and folder.with_name("kustomization.yaml").exists()
+
+
 def _next_steps(folder: Path) -> str:
     if folder.name == "site" and folder.with_name("compose.yml").exists():
         return _COMPOSE_STEPS
-    if folder.name == "site" and folder.with_name("kustomization.yaml").exists():
+    if _is_in_overlay(folder):
         return _CLUSTER_STEPS
     setting = f"PHOTO_SETTINGS_FILE={shlex.quote(str(folder / SETTINGS_FILE))}"
     return f"Next, start the roles and run every command with this setting:\n  {setting}"

@@ -16,8 +16,9 @@ from photo_pipeline.backup.site_files import extract_site_files
 from photo_pipeline.errors import BackupError, StoreUnavailableError
 from photo_pipeline.roles.storages import accept_storage
 from photo_pipeline.runtime.settings import Settings
-from photo_pipeline.site.clone import note
+from photo_pipeline.site.clone import KEYS, note
 from photo_pipeline.site.env_file import EnvFile
+from photo_pipeline.site.keys import write_cluster_key
 from photo_pipeline.site.lost_data import is_storage_lost, refuse_two_servers
 from photo_pipeline.site.next_steps import Platform, describe_next_steps
 from photo_pipeline.storage.backends import local_folder
@@ -30,11 +31,17 @@ RETRY_INTERVAL_S: Final = 2.0
 
 
 def pack_site(backup: EnvFile, output: BinaryIO) -> None:
-    """Write the site's files from the repository of *backup* to *output*, as a tar archive."""
-    with TemporaryDirectory() as folder:
-        asyncio.run(extract_site_files(backup.values, Path(folder)))
+    """Write the site's files from the repository of *backup* to *output*, as a tar archive.
+
+    The lost cluster's key for ``deploy/run-job`` is replaced.
+    """
+    with TemporaryDirectory() as name:
+        folder = Path(name)
+        asyncio.run(extract_site_files(backup.values, folder))
+        if (folder / KEYS.name).exists():  # otherwise deploy/site-secrets asks for that file
+            write_cluster_key(folder)
         with tarfile.open(fileobj=output, mode="w|") as tar:
-            for path in Path(folder).iterdir():
+            for path in folder.iterdir():
                 tar.add(path, arcname=path.name)
 
 

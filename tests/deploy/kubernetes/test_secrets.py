@@ -1,6 +1,5 @@
 """Secrets of the manifests: none is committed, and each referenced one is created somewhere."""
 
-import os
 import re
 import subprocess
 from collections.abc import Iterator, Mapping
@@ -10,8 +9,6 @@ from urllib.parse import urlsplit
 import pytest
 import yaml
 
-from photo_pipeline.api.access.api_keys.keys import digest_of, parse_keys
-from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.domain.values.pipeline import PIPELINE
 from photo_pipeline.runtime.settings import read_settings
 from support.deployment.manifests import (
@@ -32,12 +29,11 @@ from support.deployment.manifests import (
 )
 from support.deployment.schemas import check_core
 from support.manual import ALL
-from support.programs import kubectl
 
 # Made by an operator, or by hand before: docs/operations/kubernetes.md says which.
 SECRETS: Final[Mapping[str, Mapping[str, set[str]]]] = {
     "base": {"photo-pipeline": {"amqp-url", "mongo-url"}, "photo-api-keys": {"keys", "admin"}},
-    SINGLE_NODE: {},
+    SINGLE_NODE: {"photo-api-keys": {"keys", "admin"}},
     PRODUCTION: {
         "rabbitmq-default-user": {"connection_string"},
         "mongodb-photo-pipeline": {"connectionString.standard"},
@@ -53,23 +49,20 @@ OPTIONAL_SECRETS: Final[Mapping[str, set[str]]] = {
 }
 
 
-def _made_secrets() -> dict[str, dict[str, str]]:
-    """Return the content of the Secrets by name."""
-    script = DEPLOY / SINGLE_NODE / "make-secret"
-    without_cluster = {"PATH": f"{kubectl().parent}:{os.defpath}", "KUBECONFIG": os.devnull}
-    run = subprocess.run([script], env=without_cluster, capture_output=True, check=True)
-    assert not run.stderr  # a key would be wrong if the Secrets exist already
-    secrets = list(yaml.safe_load_all(run.stdout))
-    for secret in secrets:
-        check_core(secret)
-        assert "namespace" not in secret["metadata"]
-        assert secret.get("immutable", False) is ("mongodb-password" in secret["stringData"])
-    return {secret["metadata"]["name"]: secret["stringData"] for secret in secrets}
+def _made_secret() -> dict[str, str]:
+    """Return the content of the Secret with the passwords of the overlay single-node."""
+    secret = yaml.safe_load(subprocess.check_output([DEPLOY / SINGLE_NODE / "make-secret"]))
+    check_core(secret)
+    assert secret["metadata"] == {"name": "photo-pipeline"}
+    assert secret["immutable"]
+    return secret["stringData"]
 
 
 @pytest.mark.parametrize("folder", RENDERED)
 def test_referenced_secrets_are_created(folder: str) -> None:
-    made = SECRETS[folder] or {name: set(values) for name, values in _made_secrets().items()}
+    made = dict(SECRETS[folder])
+    if folder == SINGLE_NODE:
+        made["photo-pipeline"] = set(_made_secret())
     wanted = list(_secret_keys([t for t in render(folder) if t["kind"] != "ConfigMap"]))
     assert {name for name, _ in wanted} == {*made, *OPTIONAL_SECRETS}
     for name, key in wanted:
@@ -130,7 +123,7 @@ def test_no_credential_is_in_the_repository(folder: str) -> None:
 
 
 def test_generated_passwords_are_unique_and_fit_the_urls() -> None:
-    first, second = (_made_secrets()["photo-pipeline"] for _ in range(2))
+    first, second = (_made_secret() for _ in range(2))
     same = {key for key in first if first[key] == second[key]}
     assert same == {"rabbitmq-user"}
     urls = {"PHOTO_AMQP_URL": first["amqp-url"], "PHOTO_MONGO_URL": first["mongo-url"]}
@@ -145,27 +138,6 @@ def test_generated_passwords_are_unique_and_fit_the_urls() -> None:
     assert f'db: "{mongo.path.strip("/")}"' in script["create-user.js"]
     assert mongo.query == "replicaSet=rs0"
     assert '_id: "rs0"' in script["replica-set.js"]
-
-
-def test_generated_api_key_has_all_scopes() -> None:
-    secret = _made_secrets()["photo-api-keys"]
-    (found,) = parse_keys(secret["keys"])
-    assert (found.digest, found.scopes) == (digest_of(secret["admin"]), set(Scope) - {Scope.EDIT})
-    assert found.name == "admin"
-
-
-@pytest.mark.parametrize("name", ["site-2", "x" * 64])
-def test_api_key_gets_the_given_name(name: str) -> None:
-    secret = yaml.safe_load(subprocess.check_output([DEPLOY / "make-api-key", name]))
-    (found,) = parse_keys(secret["stringData"]["keys"])
-    assert (found.name, found.digest) == (name, digest_of(secret["stringData"]["admin"]))
-
-
-@pytest.mark.parametrize("name", ["", "two words", "a\nb", "--help", "x" * 65])
-def test_invalid_name_gives_no_api_key(name: str) -> None:
-    run = subprocess.run([DEPLOY / "make-api-key", name], capture_output=True, check=False)
-    assert (run.returncode, run.stdout) == (2, b"")
-    assert b"a name has" in run.stderr
 
 
 def test_manual_never_overwrites_generated_passwords() -> None:

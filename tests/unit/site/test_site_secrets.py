@@ -1,6 +1,8 @@
 """deploy/site-secrets turns the folder of `init` into Secrets."""
 
 import base64
+import io
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -10,14 +12,18 @@ import yaml
 from photo_pipeline.api.access.api_keys.key_file import read_keys
 from photo_pipeline.api.access.api_keys.keys import digest_of, key_line
 from photo_pipeline.api.access.caller import Scope
-from photo_pipeline.site.init import write_site
+from photo_pipeline.site import restore
+from photo_pipeline.site.env_file import EnvFile
+from photo_pipeline.site.init import init_site
 from support.paths import ROOT
 
 
 @pytest.fixture
 def site(tmp_path: Path) -> Path:
-    folder = tmp_path / "my site"
-    write_site(folder, url="https://example.org", origins=(), repository=None)
+    folder = tmp_path / "my photos/site"
+    folder.parent.mkdir()
+    folder.with_name("kustomization.yaml").touch()
+    init_site(folder, url="https://example.org", origins=(), repository=None, as_json=True)
     return folder
 
 
@@ -60,16 +66,15 @@ def test_each_file_goes_into_its_secret(site: Path) -> None:
 
 
 def test_console_key_is_private_and_may_operate(site: Path) -> None:
-    digest = digest_of(console_key(site))
+    digest = digest_of((site / "console.key").read_text().strip())
+    assert digest_of(console_key(site)) == digest
     (key,) = (each for each in read_keys(site / "keys") if each.digest == digest)
     assert key.scopes == set(Scope) - {Scope.EDIT}
     assert (site / "console.key").stat().st_mode & 0o077 == 0
 
 
 @pytest.mark.parametrize("loss", ["the file", "its line", "a comment"])
-def test_lost_or_revoked_console_key_stays_invalid(site: Path, loss: str) -> None:
-    others = names_by_digest(site)
-    old = console_key(site)
+def test_folder_with_a_lost_or_revoked_console_key_is_still_applied(site: Path, loss: str) -> None:
     keys = site / "keys"
     if loss == "the file":
         (site / "console.key").unlink()
@@ -77,13 +82,41 @@ def test_lost_or_revoked_console_key_stays_invalid(site: Path, loss: str) -> Non
         *lines, own = keys.read_text().splitlines()
         keys.write_text("\n".join(lines if loss == "its line" else [*lines, f"# {own}"]))
 
-    new = console_key(site)
+    before = keys.read_bytes()
 
-    assert new != old
-    assert set(names_by_digest(site)) == {*others, digest_of(new)}
+    result = run(site)
+
+    assert result.returncode == 0
+    assert f"into {site}/console.key" in result.stderr
+    secrets = {each["metadata"]["name"]: each["data"] for each in yaml.safe_load_all(result.stdout)}
+    assert secrets["photo-api-keys"] == {"keys": base64.b64encode(before).decode()}
 
 
-def test_key_of_an_adopted_cluster_stays(site: Path) -> None:
+def test_restored_folder_gets_a_new_console_key(site: Path, tmp_path: Path, monkeypatch) -> None:
+    async def extract_site_files(_settings: object, folder: Path) -> None:
+        for name in ("keys", "presets.toml", "settings.env"):
+            shutil.copy(site / name, folder)
+
+    monkeypatch.setattr(restore, "extract_site_files", extract_site_files)
+    others = set(names_by_digest(site)) - {digest_of(console_key(site))}
+    packed = io.BytesIO()
+    restored = tmp_path / "restored"
+    restored.mkdir()
+
+    restore.pack_site(EnvFile(), packed)
+    subprocess.run(["tar", "-xof", "-", "-C", restored], input=packed.getvalue(), check=True)
+
+    assert console_key(restored) != console_key(site)
+    assert set(names_by_digest(restored)) == {*others, digest_of(console_key(restored))}
+    assert (restored / "console.key").stat().st_mode & 0o077 == 0
+
+
+def test_folder_outside_an_overlay_has_no_key_in_plain_text(tmp_path: Path) -> None:
+    init_site(tmp_path / "site", url="https://a.example", origins=(), repository=None, as_json=True)
+    assert not (tmp_path / "site/console.key").exists()
+
+
+def test_operator_may_choose_the_console_key(site: Path) -> None:
     with (site / "keys").open("a") as keys:
         keys.write(key_line("admin", [Scope.OPERATE], "photo_old"))
     (site / "console.key").write_bytes(b"photo_old\r\n")
@@ -95,8 +128,8 @@ def test_keys_from_an_editor_stay_valid(site: Path, encoding: str, newline: str)
     before = names_by_digest(site)
     keys = site / "keys"
     keys.write_text(f"# Zoë\n{keys.read_text().strip()}", encoding=encoding, newline=newline)
-    key = console_key(site)
-    assert set(names_by_digest(site)) == {*before, digest_of(key)}
+    assert digest_of(console_key(site)) in before
+    assert names_by_digest(site) == before
 
 
 @pytest.mark.parametrize(
@@ -106,7 +139,6 @@ def test_keys_from_an_editor_stay_valid(site: Path, encoding: str, newline: str)
         ("my logo.png", b"", "rename"),
         ("logos/logo.png", b"", "cannot have a folder"),
         ("font.ttf", bytes(1 << 20), "1 MiB"),
-        ("keys", "# none\n".encode("utf-16"), "UTF-8"),
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
