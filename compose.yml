@@ -173,7 +173,7 @@ services:
 
   rabbitmq:
     <<: *server
-    # Data of an older version: docs/operations/containers.md#upgrade-rabbitmq.
+    # The default suits existing volumes, and make-env chooses a newer series: docs/operations/containers.md#upgrade-rabbitmq.
     image: docker.io/library/rabbitmq:${RABBITMQ_VERSION:-4.3}-management
     user: rabbitmq
     hostname: rabbitmq # part of the node's name, and so of its data folder

@@ -30,6 +30,9 @@ resources:
   - servers/mongodb.yaml
   - servers/network.yaml
 
+configurations:
+  - servers/image-fields.yaml
+
 components:
   - ../../components/autoscaling
   - ../../components/monitoring

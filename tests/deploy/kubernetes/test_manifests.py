@@ -11,6 +11,7 @@ import yaml
 
 from photo_pipeline.embedded.rabbitmq_node import MAX_WAL_BYTES
 from photo_pipeline.runtime.settings import read_settings
+from photo_pipeline.site.installation import RABBITMQ_VERSION
 from support.deployment.containers import copy_deployment, read_compose, role_services
 from support.deployment.manifests import (
     DEPLOY,
@@ -151,6 +152,15 @@ def test_one_line_names_the_image(tmp_path: Path) -> None:
     assert printed == f"{name}\n"
 
 
+def _rabbitmq_images(resources: Any) -> set[str]:
+    return {each for each in strings(resources) if re.fullmatch(r"rabbitmq:\S+-management", each)}
+
+
+@pytest.mark.parametrize("folder", OVERLAYS)
+def test_existing_cluster_keeps_its_series_of_rabbitmq(folder: str) -> None:
+    assert _rabbitmq_images(list(render(folder))) == {"rabbitmq:4.3-management"}
+
+
 @pytest.mark.parametrize("overlay", ["single-node", "production"])
 def test_overlay_in_the_manual_sets_what_it_names(tmp_path: Path, overlay: str) -> None:
     copy_deployment(tmp_path)
@@ -162,6 +172,7 @@ def test_overlay_in_the_manual_sets_what_it_names(tmp_path: Path, overlay: str) 
     assert {resource["metadata"]["namespace"] for resource in resources} == {"team"}
     ours = {each for each in strings(resources) if re.fullmatch(r"\S*photo-pipeline:\S+", each)}
     assert ours == {"registry.example.com/photo-pipeline:1"}
+    assert _rabbitmq_images(resources) == {f"rabbitmq:{RABBITMQ_VERSION}-management"}
     assert not [each for each in strings(resources) if "photos.example.com" in each]
     (settings,) = (r["data"] for r in resources if "PHOTO_LOG_LEVEL" in r.get("data", {}))
     assert settings["PHOTO_LOG_LEVEL"] == "warning"

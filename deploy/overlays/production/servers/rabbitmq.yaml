@@ -7,6 +7,7 @@ metadata:
 spec:
   # A quorum queue has members on three nodes and survives the loss of one.
   replicas: 3
+  # Existing volumes have this series. Your overlay chooses a newer one: docs/operations/kubernetes.md#upgrade.
   image: rabbitmq:4.3-management
   persistence:
     storage: 20Gi

@@ -42,6 +42,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: rabbitmq
+          # Existing volumes have this series. Your overlay chooses a newer one: docs/operations/kubernetes.md#upgrade.
           image: rabbitmq:4.3-management
           env:
             - name: RABBITMQ_DEFAULT_USER
