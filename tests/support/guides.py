@@ -4,6 +4,7 @@
   ``photo-pipeline``. Later blocks see its variables. A block that ends with ``&`` starts the
   reader's site.
 - ``make run`` restarts the API with the shell's settings. Other targets have their own tests.
+- So does ``./photo-pipeline up``. Both take effect at the end of their block.
 - A link to "Apply a setting" restarts the API, if the site's settings have changed.
 - A ``json`` or ``text`` block is the output of the preceding commands; ``…`` stands for any text.
   One more tag may follow those of a list ``"tags"``, because doubtful tags depend on the processor.
@@ -88,6 +89,7 @@ class Reader:
         (folder / ".venv").symlink_to(sys.prefix)
         script = (ROOT / "photo-pipeline").read_text()
         script = script.replace("$clone/.venv/bin/photo-pipeline", "$clone/.program")
+        script = script.replace("else restart_trial;", "else env -0 >.make-run;")
         _write_program(folder / "photo-pipeline", script)
 
     async def follow(self, text: str) -> str:

@@ -200,6 +200,9 @@ def _write_env_file(settings: Settings, data: Path, url: str | None) -> None:
         "PHOTO_UNSAFE_MODEL": settings.work.unsafe_model if uses_open_nsfw else None,
         # A process may not have this variable together with its ``_FILE`` form.
         "PHOTO_SIGNING_SECRETS": None if os.environ.get("PHOTO_SIGNING_SECRETS_FILE") else secrets,
+        # With these, `./photo-pipeline up` restarts the service of `make run`.
+        "SUPERVISOR_PID": os.environ.get("SUPERVISOR_PID"),
+        "SERVICE_PID": str(os.getpid()),
     }
     file = data / ENV_FILE
     file.unlink(missing_ok=True)

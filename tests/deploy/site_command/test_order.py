@@ -426,6 +426,7 @@ def test_key_is_added_once_also_with_the_released_redirection(clone: RecordedClo
 def test_clone_without_a_site_uses_the_trial(tmp_path: Path) -> None:
     clone = new_clone(tmp_path)
     assert "make run" in clone.run("./photo-pipeline jobs").output
+    assert "has no site" in clone.run(UP).output
     (tmp_path / ".venv").symlink_to(sys.prefix)
     clone.succeed("./photo-pipeline init data/site --url http://localhost:8000")
     (tmp_path / "data/servers.env").write_text("export PHOTO_URL=http://127.0.0.1:1\n")
@@ -435,7 +436,7 @@ def test_clone_without_a_site_uses_the_trial(tmp_path: Path) -> None:
     assert "importer read" in (tmp_path / "data/site/keys").read_text()
     assert "127.0.0.1:1" in result.output
     assert not result.calls
-    assert "has no site" in clone.run(UP).output
+    assert "'make run' is not running" in clone.run(UP).output
 
 
 def test_status_and_logs_know_the_trial(tmp_path: Path) -> None:
@@ -452,6 +453,7 @@ def test_status_and_logs_know_the_trial(tmp_path: Path) -> None:
     assert "check --brief with search" in status.output
     assert "with off" in clone.succeed("PHOTO_UNDERSTANDING=off ./photo-pipeline check").output
     assert "terminal" in clone.run("./photo-pipeline logs").output
+    assert "Ctrl+C" in clone.run("./photo-pipeline stop").output
     assert "--role resize" in clone.succeed("./photo-pipeline --help").output
 
 

@@ -45,6 +45,13 @@ def test_second_process_gets_the_models_of_the_service(data, monkeypatch):
     assert "export PHOTO_UNDERSTANDING=search\n" in (data / demo.ENV_FILE).read_text()
 
 
+def test_script_gets_the_processes_of_make_run(data, monkeypatch):
+    monkeypatch.setenv("SUPERVISOR_PID", "12")
+    demo._write_env_file(environment.set_up(), data, None)
+    lines = (data / demo.ENV_FILE).read_text().splitlines()
+    assert {"export SUPERVISOR_PID=12", f"export SERVICE_PID={os.getpid()}"} <= set(lines)
+
+
 @pytest.mark.parametrize("is_under_make", [False, True])
 def test_demo_leaves_the_next_step_to_make(data, monkeypatch, capsys, is_under_make):
     for name in ("check_start", "run_async"):
