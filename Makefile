@@ -29,17 +29,8 @@ demo: $(VENV)/.embedded ## Install everything, start the pipeline and process th
 RUN_DEMO = $(BIN)/photo-pipeline demo $(SAMPLES) --data $(DATA)
 LACKS_RABBITMQ = ! $(BIN)/python .ci/install-rabbitmq $(DATA) 2>/dev/null
 
-SERVE = $(BIN)/python .ci/with-defaults PHOTO_UNDERSTANDING=search PHOTO_LOG_LEVEL=warning -- $(BIN)/photo-pipeline
-
-# Once the quickstart has added a site, its photos must never be served without its keys.
-run: export PHOTO_SETTINGS_FILE := $(or $(PHOTO_SETTINGS_FILE),$(wildcard $(DATA)/site/settings.env))
 run: installed ## Serve on http://localhost:8000, at first with the samples
-	@if [ -d $(DATA)/photos/originals ] || [ -n "$$PHOTO_SETTINGS_FILE" ]; then \
-		echo "starting RabbitMQ, MongoDB and the pipeline with the photos in $(DATA)"; \
-		$(SERVE) --role all --embedded --data $(DATA); \
-	else \
-		$(SERVE) demo $(SAMPLES) --data $(DATA) --keep-serving; \
-	fi
+	@sh .ci/serve $(BIN) $(DATA) $(SAMPLES)
 
 example: $(VENV)/.example ## Serve the example application on http://localhost:3000
 	@$(call install_rabbitmq,$(DATA)/example)
