@@ -119,8 +119,8 @@ _SITE_VARIABLES = (
     _Variables(
         "RABBITMQ_VERSION",
         "`4.3`",
-        f"RabbitMQ's series. A new site has 4.4. [Upgrade RabbitMQ]({_CONTAINERS}#upgrade-rabbitmq)"
-        " has the steps for a change.",
+        "RabbitMQ's series. A new installation has 4.4. "
+        f"[Upgrade RabbitMQ]({_CONTAINERS}#upgrade-rabbitmq) has the steps for a change.",
     ),
     _Variables(
         "COMPOSE_PROFILES",

@@ -21,6 +21,7 @@ from photo_pipeline.roles import ROLES
 from photo_pipeline.runtime.health.server import health_routes
 from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.runtime.settings import Settings, read_settings
+from photo_pipeline.site.installation import RABBITMQ_VERSION
 from support.deployment.containers import (
     CONTAINERFILE,
     PER_ROLE,
@@ -361,14 +362,20 @@ MAKE_ENV = "deploy/compose/make-env"
 
 
 def _make_env(
-    checkout: Path, *, engine: str = "29.0.1", volume: bool = False
+    checkout: Path, *, engine: str = "29.0.1", volume: bool = False, other_volume: str = ""
 ) -> subprocess.CompletedProcess[str]:
     """Run the script in *checkout*, with a fake Docker of the version *engine*."""
     copy, docker = checkout / MAKE_ENV, checkout / "docker"
     copy.parent.mkdir(parents=True, exist_ok=True)
     shutil.copy(ROOT / MAKE_ENV, copy)
-    version = f"echo {engine}" if engine else "exit 1"
-    docker.write_text(f'#!/bin/sh\n[ "$1" = version ] || exit {int(not volume)}\n{version}')
+    docker.write_text(f"""#!/bin/sh
+        [ -n "{engine}" ] || exit 1
+        case $2 in
+            inspect) exit {int(not volume)} ;;
+            ls) echo {other_volume} ;;
+            *) echo {engine} ;;
+        esac
+    """)
     docker.chmod(0o755)
     environment = {"PATH": f"{checkout}:{os.environ['PATH']}"}
     return subprocess.run([copy], capture_output=True, env=environment, text=True, check=False)
@@ -404,6 +411,29 @@ def test_make_env_makes_no_key_for_a_safe_engine_or_against_a_choice(
     run = _make_env(tmp_path, engine=engine)
     assert (run.returncode, run.stderr) == (0, "")
     assert "PHOTO_API_KEY" not in run.stdout
+
+
+@pytest.mark.parametrize(
+    ("existing", "docker", "series"),
+    [
+        pytest.param("", {}, RABBITMQ_VERSION, id="new"),
+        pytest.param("API_PORT=8001", {}, RABBITMQ_VERSION, id="new with a setting"),
+        pytest.param("RABBITMQ_VERSION=4.2", {}, "4.2", id="chosen"),
+        pytest.param("RABBITMQ_PASSWORD=kept", {}, "4.3", id="existing .env"),
+        pytest.param("", {"volume": True}, "4.3", id="volume without .env"),
+        pytest.param("", {"other_volume": "ours_rabbitmq"}, "4.3", id="renamed project"),
+        pytest.param("", {"engine": ""}, "4.3", id="unreachable Docker"),
+    ],
+)
+def test_make_env_gives_only_a_new_volume_the_newest_rabbitmq(
+    tmp_path: Path, existing: str, docker: dict[str, Any], series: str
+) -> None:
+    (tmp_path / ".env").write_text(existing)
+    run = _make_env(tmp_path, **docker)
+    (tmp_path / ".env").write_text(existing + run.stdout)
+    copy_deployment(tmp_path)
+    image = read_compose(tmp_path / "compose.yml")["services"]["rabbitmq"]["image"]
+    assert image.endswith(f":{series}-management")
 
 
 def test_make_env_creates_all_passwords_once(tmp_path: Path) -> None:
