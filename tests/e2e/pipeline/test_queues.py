@@ -142,7 +142,7 @@ async def test_refused_index_is_a_failed_check_until_there_is_room(
 ) -> None:
     async def until_index_check(result: str) -> None:
         def is_expected(found: ReadinessReport) -> bool:
-            # The process stays ready, because a rolling upgrade must continue.
+            # The process stays ready, because a rolling restart must continue.
             return found.is_ready and found.checks["indexes"] == result
 
         await until_readiness(fleet.http, api.url, is_expected)

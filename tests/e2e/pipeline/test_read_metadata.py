@@ -73,7 +73,7 @@ async def test_job_fills_the_fields_and_writes_no_rendition(
     assert await run_job("read-metadata") == (1, 1)
     assert (await fleet.status(api, named["id"]))["taken_at"] == named["taken_at"]
 
-    # Release 0.5.0 stores no exposure, and removes it from `camera` when it edits a text.
+    # Stored photos may have no exposure, or have lost it from `camera` by an edit of a text.
     for fields in (["camera.iso", "embedded.iso"], ["camera.iso"]):
         async with open_database(space.environment["PHOTO_MONGO_URL"]) as database:
             await database["photos"].update_many({}, {"$unset": dict.fromkeys(fields, "")})

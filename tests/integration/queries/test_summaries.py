@@ -71,7 +71,7 @@ async def test_a_preset_that_was_stored_without_its_version_keeps_it(database: D
 
 
 async def test_logos_inside_of_documents_do_not_stay_in_memory(database: Database) -> None:
-    """Release 0.1.0 stored the logo with each photo."""
+    """A stored photo may have its logo inline."""
     photos, count, logo = MongoPhotos(database), 20, "A" * 500_000
     for _ in range(count):
         await photos.insert(make_photo())

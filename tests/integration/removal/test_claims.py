@@ -82,7 +82,7 @@ async def test_terms_select_the_photos_with_the_claim_of_a_job(library: Library)
 
 async def test_job_repeats_the_first_job_with_its_action_and_terms(library: Library) -> None:
     add = partial(add_job, library, photo_id=await library.add(), photos={"owner": "ada"})
-    await add("delete")  # of release 0.6.0, which stored no hash
+    await add("delete")  # a stored job may have no hash
     await add("hide", terms_hash="a")
 
     second = await add("delete", terms_hash="a")

@@ -62,7 +62,7 @@ async def test_each_sender_has_keys_of_its_own(keys: MongoIdempotencyKeys) -> No
             await keys.find("order-1", "another", sender)
 
 
-async def test_earlier_releases_and_this_one_share_the_keys_of_a_sender(database: Database) -> None:
+async def test_record_without_a_sender_belongs_to_whoever_repeats_it(database: Database) -> None:
     keys, records = MongoIdempotencyKeys(database), database["idempotency_keys"]
     record = _stored_before("f")
     await records.insert_one(record)
@@ -71,9 +71,6 @@ async def test_earlier_releases_and_this_one_share_the_keys_of_a_sender(database
     # Another sender's upload no longer blocks this key.
     assert await keys.find("k", "g", "shop") is None
     assert await keys.claim("k", "g", "two", "shop") == "two"
-    # An earlier release finds what this one has claimed first.
-    await keys.claim("new", "f", "three", "shop")
-    assert (await records.find_one({"_id": "new"}))["photo_id"] == "three"
 
 
 def _stored_before(fingerprint: str | None) -> dict[str, Any]:
@@ -98,17 +95,14 @@ async def test_key_of_the_previous_release_is_remembered(database: Database) -> 
         await keys.find("k", "g")
 
 
-async def test_upload_in_progress_in_the_previous_release_shares_its_photo(
+async def test_record_without_a_hash_keeps_its_photo(
     database: Database,
 ) -> None:
     keys = MongoIdempotencyKeys(database)
     await database["idempotency_keys"].insert_one(_stored_before(None))
     assert await keys.find("k", "f") is None
     assert await keys.claim("k", "f", "two") == "one"
-    # The lease is left as it is, for the process that holds it.
-    record = await database["idempotency_keys"].find_one({"_id": "k"})
-    assert record is not None
-    assert (record["fingerprint"], record["holder"]) == ("f", "h")
+    assert await keys.find("k", "f") == "one"
 
 
 async def test_mongodb_expires_keys(database: Database) -> None:

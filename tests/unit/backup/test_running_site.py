@@ -175,9 +175,9 @@ async def test_own_interrupted_restore_needs_neither_yes_nor_a_wait(live: Site, 
 
 
 @pytest.mark.usefixtures("frequent_heartbeats")
-@pytest.mark.parametrize("release", ["this", "0.8.0"])
-async def test_marker_of_another_database_replaces_no_check(live, second, monkeypatch, release):
-    if release == "this":
+@pytest.mark.parametrize("marker", ["with database", "without"])
+async def test_marker_of_another_database_replaces_no_check(live, second, monkeypatch, marker):
+    if marker == "with database":
         with monkeypatch.context() as patch, pytest.raises(InterruptionError):  # noqa: PT012
             patch.setattr(running_site, "WATCH_S", 0)
             await second.restore()

@@ -1,4 +1,4 @@
-"""Claims keep their meaning beside release 0.6.0, and within their limit."""
+"""Claims keep their meaning in stored photos that lack them, and within their limit."""
 
 from datetime import timedelta
 

@@ -20,7 +20,7 @@ REPLAYED: Final = "Idempotency-Replayed"
 MAX_KEY_LENGTH: Final = 255  # characters: enough for any identifier, too few to store data in
 
 _ADDED_LATER: Final = ("title", "taken_at")
-"""Earlier releases did not hash these fields. Leaving them out keeps stored hashes valid."""
+"""Stored hashes do not cover these fields. Leaving them out keeps those hashes valid."""
 _QUOTED: Final = re.compile(r'"(?P<text>(?:[ !#-\[\]-~]|\\["\\])*)"')  # RFC 8941, 3.3.3
 _BARE: Final = re.compile(r"[!#-~][ -~]*")  # printable ASCII, not starting with space or quote
 
@@ -50,7 +50,7 @@ def fingerprint_of(form: Form, checksum: str) -> str:
     """Return the request hash of the file and its fields: equal for two attempts of one upload."""
     preset = form.preset or DEFAULT_PRESET
     parts = [checksum, form.filename, preset, form.focal_point, form.metadata]
-    if form.alt_text:  # omit empty fields, so that the hashes of earlier releases still match
+    if form.alt_text:  # omit empty fields, so that stored hashes without them match
         parts.append(form.alt_text)
     if form.owner:
         parts.append({"owner": form.owner})

@@ -117,7 +117,7 @@ def test_stored_preset_survives_the_loss_of_its_parameter() -> None:
     assert set(stored["withheld"]) > set(preset_with(FACES).document()["withheld"])
     assert Preset.model_validate(stored) == preset
 
-    del stored["stages"]["detect"]["blur_plates"]  # as release 0.7.0 does when it adds a gate
+    del stored["stages"]["detect"]["blur_plates"]  # stored presets may have lost it
 
     assert Preset.model_validate(stored) == preset
 

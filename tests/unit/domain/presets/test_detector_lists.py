@@ -13,7 +13,7 @@ def _stored(**table):
     return make_presets({"p": {"detect": table}}, load_all()).named("p").stages["detect"]
 
 
-def test_default_means_all_detectors_and_is_readable_by_earlier_releases():
+def test_default_means_all_detectors_and_keeps_its_stored_form():
     stored = _stored()
     assert stored["detectors"] == RELEASED
     assert set(DetectParameters.model_validate(stored).wanted) == {*RELEASED, "tags", "codes"}

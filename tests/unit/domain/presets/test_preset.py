@@ -153,7 +153,7 @@ def test_a_preset_can_reserve_pictures(
     preset = _presets({"a": {"resize": {"sizes": [640]}, **tables}}).named("a")
     assert {name for name in preset.withheld if preset.withholds(name)} == set(withheld)
     assert set(preset.reserved) == set(reserved)
-    # Earlier releases do not know reserved pictures, and must not serve them.
+    # The query for public photos relies on this.
     assert set(preset.withheld) == {*withheld, *reserved}
     assert preset.withheld_stages == (
         ("resize", "watermark") if "detect" in tables else ("resize",)

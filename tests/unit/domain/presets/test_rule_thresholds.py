@@ -100,7 +100,7 @@ def test_merged_checks_have_the_lower_effective_threshold(variants: list[Any]) -
 
 
 def test_min_rule_alone_holds_no_fewer_photos(variants: list[Any]) -> None:
-    """Release 0.9.0 keeps ``min_rule`` and may drop the table when it merges checks."""
+    """A stored preset may have kept ``min_rule`` and lost the table."""
     presets = [preset for preset, _ in variants]
     merged = [preset_before_detection(*pair) for pair in product(presets[::3], presets)]
     for preset in (*presets, *merged):

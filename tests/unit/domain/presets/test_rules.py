@@ -121,7 +121,7 @@ def test_hold_for_an_unchecked_rule_ends_only_if_the_score_was_harmless(
 def test_worker_gets_the_limit_of_rules(typed: str, expected: float) -> None:
     stored = _stored(f'rules.pet = "a cat"\n{typed}')
     assert STAGE.typed(stored).wanted["rules"] == {"score": expected}
-    assert stored.get("min_rule", 0.5) == expected  # as release 0.4.0 reads it
+    assert stored.get("min_rule", 0.5) == expected  # the stored form omits the default
 
 
 def test_preset_without_rules_stores_no_limit() -> None:

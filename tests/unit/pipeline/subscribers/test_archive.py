@@ -215,7 +215,7 @@ async def test_a_deleted_photo_is_not_archived(service: Service, archive: FakeBl
 async def test_a_deletion_reaches_the_archive_only_on_request(
     service: Service, archive: FakeBlobs, *, erases: bool
 ) -> None:
-    """The archive of release 0.1.0 kept everything, so this stays the default."""
+    """By default, the archive keeps everything."""
     photo, event = await service.finish()
     other, other_event = await service.finish()
     subscriber = service.subscriber(erases=erases)

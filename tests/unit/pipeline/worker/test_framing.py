@@ -33,7 +33,7 @@ def service(monkeypatch: pytest.MonkeyPatch) -> Service:
 
 
 def unrecorded(photo: Photo) -> Photo:
-    """Return *photo* as release 0.4.0 has stored it."""
+    """Return *photo* in the stored form that has no framing."""
     facts = {name: fact for name, fact in photo.facts(RESIZE).items() if name != FRAMING}
     return with_slot(photo, RESIZE, facts=facts)
 
@@ -70,7 +70,7 @@ def margins(image: Image.Image) -> list[float]:
     return [left / width, top / height, 1 - right / width, 1 - bottom / height]
 
 
-@pytest.mark.parametrize("is_recorded", [True, False], ids=["current", "stored by 0.4.0"])
+@pytest.mark.parametrize("is_recorded", [True, False], ids=["current", "without framing"])
 async def test_all_widths_and_formats_centre_a_product(service: Service, is_recorded: bool) -> None:
     photo = await service.upload(product(), sizes=[640, 160, 80])
     if not is_recorded:
@@ -127,7 +127,7 @@ async def test_crop_of_an_edited_photo_centres_the_turned_product(service: Servi
         assert margins(await service.view(photo, name)) == pytest.approx([140 / 480] * 4, abs=0.03)
 
 
-@pytest.mark.parametrize("is_recorded", [True, False], ids=["current", "stored by 0.4.0"])
+@pytest.mark.parametrize("is_recorded", [True, False], ids=["current", "without framing"])
 async def test_graphic_with_a_face_is_padded_at_its_full_width(
     service: Service, is_recorded: bool
 ) -> None:

@@ -211,7 +211,7 @@ async def test_slow_search_gets_the_usual_retries(fused, errors, verdict):
 
 @FUSED
 async def test_run_that_an_earlier_release_has_started_keeps_the_hold_of_a_report(fused):
-    """Release 0.5.0 changes the verdict neither at the report nor at the start of the run."""
+    """A stored verdict may have changed neither at the report nor at the start of the run."""
     service = Service(fused=fused)
     held = Moderation(gate=Gate.HOLD, verdict=Verdict.REVIEW, reason="detection did not run: gone")
     photo = make_photo(tuple(service.stages), preset=gated(), moderation=held)

@@ -122,7 +122,7 @@ def test_graphic_stays_lossless() -> None:
 
 
 def test_quality_is_not_part_of_the_hash() -> None:
-    """An API of 0.10.0 finds the sizes of a later worker by this hash."""
+    """Stored sizes are found by this hash."""
     photos = (photo_with({"resize": {"quality": each}}, "jpeg") for each in (None, 92))
     assert len({sized_picture(photo, Size(480), "avif").sha256 for photo in photos}) == 1
 
