@@ -1,6 +1,6 @@
 """Convert pictures between pixel modes, and handle their transparency."""
 
-from typing import Final
+from typing import Final, cast
 
 import numpy as np
 from PIL import Image
@@ -68,7 +68,8 @@ def with_palette(image: Image.Image) -> Image.Image:
     if colours is None:
         return image
     channels = 3 if image.mode == "RGB" else 4
-    rgba = np.array([(*colour, 255)[:4] for _, colour in colours], np.uint8)  # type: ignore[misc]
+    counted_colours = cast("list[tuple[int, tuple[int, ...]]]", colours)
+    rgba = np.array([[*colour, 255][:4] for _, colour in counted_colours], np.uint8)
     # Pack each RGBA colour into one integer, so that a binary search finds its palette index.
     packed_colours = np.sort(rgba.view(np.uint32).ravel())
     pixels = np.asarray(as_mode(image, "RGBA")).view(np.uint32)[..., 0]
