@@ -38,7 +38,7 @@ sys.path.insert(0, str(Path(__file__).parents[1]))
 from bench.photos import SAMPLES, make_chart, make_photos
 from bench.processes import SOURCE
 from photo_pipeline.domain.values.stage import DELIVERY, ORIGINAL, Output, Picture
-from photo_pipeline.imaging.containers.chunks import is_lossless_webp
+from photo_pipeline.imaging.containers.webp import is_lossless_webp
 from photo_pipeline.imaging.decode.colour import Gamut, changes_colours, fitting_gamut
 from photo_pipeline.imaging.decode.colour_spaces import icc_profiles
 from photo_pipeline.imaging.decode.header import reopened

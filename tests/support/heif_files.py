@@ -2,7 +2,7 @@
 
 import struct
 
-from photo_pipeline.imaging.containers.box_reader import Box, read_boxes
+from photo_pipeline.imaging.containers.boxes import Box, read_boxes
 from photo_pipeline.imaging.containers.heif_items import (
     read_items,
     read_locations,

@@ -16,7 +16,8 @@ from photo_pipeline.domain.presets.quality import SourceQuality
 from photo_pipeline.domain.values.pictures.formats import FORMATS
 from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.imaging import modes
-from photo_pipeline.imaging.containers.chunks import has_palette, is_lossless_webp
+from photo_pipeline.imaging.containers.png import has_palette
+from photo_pipeline.imaging.containers.webp import is_lossless_webp
 from photo_pipeline.imaging.decode.animation import Frames
 from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.decode.header import only_our_errors

@@ -20,7 +20,7 @@ from photo_pipeline.domain.values.pictures.content_credentials import Credential
 from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.domain.views.document import status_document, unsigned
-from photo_pipeline.imaging.containers.chunks import is_lossless_webp
+from photo_pipeline.imaging.containers.webp import is_lossless_webp
 from photo_pipeline.pipeline.transforms.resize import resize
 from photo_pipeline.pipeline.worker.execution.stage_runner import with_slot
 from photo_pipeline.runtime.urls.public_url import PublicUrl

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from photo_pipeline.imaging.containers.blocks import BrokenContainerError
-from photo_pipeline.imaging.containers.box_reader import VERSION_AND_FLAGS_BYTES, Box, read_boxes
+from photo_pipeline.imaging.containers.boxes import VERSION_AND_FLAGS_BYTES, Box, read_boxes
 from photo_pipeline.imaging.containers.file_bytes import Data
 
 MAX_ENTRIES: Final = 20_000

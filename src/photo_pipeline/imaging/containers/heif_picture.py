@@ -12,7 +12,7 @@ from typing import Final
 
 from photo_pipeline.imaging.containers import heif_items
 from photo_pipeline.imaging.containers.blocks import MAX_DISPLAY_BYTES, BrokenContainerError
-from photo_pipeline.imaging.containers.box_reader import Box, file_boxes, find_box, read_boxes
+from photo_pipeline.imaging.containers.boxes import Box, file_boxes, find_box, read_boxes
 from photo_pipeline.imaging.containers.file_bytes import Data
 
 SAMPLE_ENTRY_HEAD: Final = 78

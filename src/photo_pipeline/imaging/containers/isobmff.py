@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, check_depth
-from photo_pipeline.imaging.containers.box_reader import Box, read_boxes
+from photo_pipeline.imaging.containers.boxes import Box, read_boxes
 from photo_pipeline.imaging.containers.heif_items import read_items, read_locations
 
 ITEM_BOXES: Final = frozenset({b"iref", b"idat", b"iloc", b"iinf"})

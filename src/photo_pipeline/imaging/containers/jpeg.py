@@ -6,14 +6,22 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, BrokenContainerError
-from photo_pipeline.imaging.containers.jpeg_segments import EOI, SOS, head, segments
-from photo_pipeline.imaging.content_credentials.embedding import APP0, APP11, BOX_HEAD, JUMBF
+from photo_pipeline.imaging.containers.boxes import HEADER_BYTES
+from photo_pipeline.imaging.containers.jpeg_segments import (
+    APP0,
+    APP1,
+    APP2,
+    APP11,
+    APP13,
+    APP14,
+    COM,
+    EOI,
+    SOS,
+    Segment,
+    head,
+    segments,
+)
 
-APP1: Final = 0xE1
-_APP2: Final = 0xE2
-_APP13: Final = 0xED
-APP14: Final = 0xEE
-COM: Final = 0xFE
 PICTURE: Final = frozenset(
     {0xC4, 0xD9, SOS, 0xDB, 0xDD, *range(0xC0, 0xC4), *range(0xC5, 0xCC), *range(0xCD, 0xD0)}
 )
@@ -21,19 +29,24 @@ PICTURE: Final = frozenset(
 LAST_BYTES: Final = 256
 """How many bytes at the file's end to search for the end marker: some cameras append zeros."""
 JFIF_BYTES: Final = 14  # size of a JFIF segment without a thumbnail
+EXIF: Final = b"Exif\0\0"
+XMP: Final = b"http://ns.adobe.com/xap/1.0/\0"
+MPF: Final = b"MPF\0"
 PHOTOSHOP: Final = b"Photoshop 3.0\0"
 RESOURCE: Final = b"8BIM"  # the first bytes of each of Photoshop's image resources
 
 SIGNATURES: Final[tuple[tuple[int, bytes, BlockKind], ...]] = (
-    (APP1, b"Exif\0\0", BlockKind.EXIF),
+    (APP1, EXIF, BlockKind.EXIF),
     (APP1, b"Exif\0\xff", BlockKind.EXIF),
-    (APP1, b"http://ns.adobe.com/xap/1.0/\0", BlockKind.XMP),
+    (APP1, XMP, BlockKind.XMP),
     (APP0, b"JFXX\0", BlockKind.THUMBNAIL),
-    (_APP2, b"ICC_PROFILE\0", BlockKind.ICC),
-    (_APP2, b"MPF\0", BlockKind.PICTURES),
-    (_APP13, PHOTOSHOP, BlockKind.PHOTOSHOP),
+    (APP2, b"ICC_PROFILE\0", BlockKind.ICC),
+    (APP2, MPF, BlockKind.PICTURES),
+    (APP13, PHOTOSHOP, BlockKind.PHOTOSHOP),
     (APP14, b"Adobe", BlockKind.TECHNICAL),
 )
+JUMBF: Final = b"JP"
+"""The first bytes of an APP11 segment with a part of a JUMBF box (ISO/IEC 19566-5, annex D)."""
 JUMBF_PART: Final = struct.Struct(">2sHI")
 """The header of each part of a box: the JUMBF signature, the box number, and the part number."""
 CONTENT_TYPE_AT: Final = slice(16, 20)
@@ -82,7 +95,7 @@ def jpeg_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
         yield Block(BlockKind.TRAILING, data[read_up_to:] if every_byte else b"")
 
 
-def _payloads(data: bytes, spans: Sequence[tuple[int, int, int]]) -> list[tuple[int, bytes]]:
+def _payloads(data: bytes, spans: Sequence[Segment]) -> list[tuple[int, bytes]]:
     """Return the marker and payload of each segment that is not a part of the picture.
 
     Photoshop continues long image resources in the next segments, which are joined to the first.
@@ -93,7 +106,7 @@ def _payloads(data: bytes, spans: Sequence[tuple[int, int, int]]) -> list[tuple[
         if marker in PICTURE:
             continue
         payload = data[start:end]
-        is_photoshop = marker == _APP13 and payload.startswith(PHOTOSHOP)
+        is_photoshop = marker == APP13 and payload.startswith(PHOTOSHOP)
         if is_photoshop and follows_photoshop and not payload.startswith(PHOTOSHOP + RESOURCE):
             _, parts = segment_parts[-1]
             parts.append(payload.removeprefix(PHOTOSHOP))
@@ -105,7 +118,7 @@ def _payloads(data: bytes, spans: Sequence[tuple[int, int, int]]) -> list[tuple[
 
 def _box(parts: Sequence[bytes]) -> Block:
     """Join the parts of a JUMBF box, each of which repeats the box's header."""
-    data = b"".join((parts[0], *(part[BOX_HEAD:] for part in parts[1:])))
+    data = b"".join((parts[0], *(part[HEADER_BYTES:] for part in parts[1:])))
     is_c2pa = data[CONTENT_TYPE_AT] == b"c2pa"
     return Block(BlockKind.CREDENTIALS if is_c2pa else BlockKind.UNKNOWN, data, name="APP11")
 

@@ -6,19 +6,21 @@ Pillow cannot do that, and jpegtran is a program, which the sandbox may not star
 from collections.abc import Iterator
 from typing import Final
 
-from photo_pipeline.imaging.containers.jpeg import APP14, COM, JFIF_BYTES, PICTURE
+from photo_pipeline.imaging.containers.jpeg import JFIF_BYTES, PICTURE
 from photo_pipeline.imaging.containers.jpeg_segments import (
+    APP0,
+    APP14,
+    COM,
     EOI,
-    LENGTH_BYTES,
     MARKER_BYTES,
-    PREFIX,
+    SEGMENT_HEAD,
     SOI,
     SOS,
     head,
     lenient_segments,
+    make_segment,
     segments,
 )
-from photo_pipeline.imaging.content_credentials.embedding import APP0
 
 _METADATA: Final = frozenset({*range(APP0, APP0 + 16), COM})
 _ADOBE_BYTES: Final = 12
@@ -36,7 +38,7 @@ def copy_picture(data: bytes, metadata_from: bytes) -> bytes | None:
     if end is None or not (PICTURE | _METADATA).issuperset(marker for marker, _, _ in found):
         return None
     # A scan's coded bytes follow its segment, up to the next marker.
-    next_markers = [start - LENGTH_BYTES - MARKER_BYTES for _, start, _ in found[1:]]
+    next_markers = [start - SEGMENT_HEAD for _, start, _ in found[1:]]
     next_markers.append(end - MARKER_BYTES)
     jfif = b""
     picture = []
@@ -44,11 +46,11 @@ def copy_picture(data: bytes, metadata_from: bytes) -> bytes | None:
         payload = complete[start:stop]
         # The segments of JFIF and Adobe tell the decoder what the components mean.
         if marker == APP0 and payload.startswith(b"JFIF\0"):
-            jfif = _segment(marker, payload[: JFIF_BYTES - len(_NO_THUMBNAIL)] + _NO_THUMBNAIL)
+            jfif = make_segment(marker, payload[: JFIF_BYTES - len(_NO_THUMBNAIL)] + _NO_THUMBNAIL)
         elif marker == APP14 and payload.startswith(b"Adobe"):
-            picture.append(_segment(marker, payload[:_ADOBE_BYTES]))
+            picture.append(make_segment(marker, payload[:_ADOBE_BYTES]))
         elif marker in PICTURE:
-            picture.append(_segment(marker, payload))
+            picture.append(make_segment(marker, payload))
         if marker == SOS:
             picture.append(complete[stop:next_marker])
     copy = b"".join((SOI, jfif, *_metadata_segments(metadata_from), *picture, EOI))
@@ -58,9 +60,4 @@ def copy_picture(data: bytes, metadata_from: bytes) -> bytes | None:
 def _metadata_segments(data: bytes) -> Iterator[bytes]:
     for marker, start, stop in head(data).found:
         if marker in _METADATA and marker != APP0:
-            yield _segment(marker, data[start:stop])
-
-
-def _segment(marker: int, payload: bytes) -> bytes:
-    length = LENGTH_BYTES + len(payload)
-    return bytes((PREFIX, marker)) + length.to_bytes(LENGTH_BYTES, "big") + payload
+            yield make_segment(marker, data[start:stop])

@@ -1,7 +1,9 @@
 """Find the segments of a JPEG, and the restart markers between them (ITU-T T.81, annex B)."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
+from contextlib import suppress
+from functools import partial
 from typing import Final, NamedTuple
 
 from photo_pipeline.imaging.containers.blocks import DAMAGE, BrokenContainerError
@@ -9,27 +11,47 @@ from photo_pipeline.imaging.containers.file_bytes import Data
 
 SOI: Final = b"\xff\xd8"
 EOI: Final = b"\xff\xd9"
-EOI_CODE: Final = 0xD9
+SIGNATURE: Final = SOI + b"\xff"
+PREFIX: Final = 0xFF
 MARKER_BYTES: Final = 2  # PREFIX and a code
 LENGTH_BYTES: Final = 2  # After its marker, a segment has a length, which counts these bytes too.
+SEGMENT_HEAD: Final = MARKER_BYTES + LENGTH_BYTES
+MAX_PAYLOAD: Final = 0xFFFF - LENGTH_BYTES
+
+EOI_CODE: Final = 0xD9
 SOS: Final = 0xDA
-PREFIX: Final = 0xFF
+APP0: Final = 0xE0
+APP1: Final = 0xE1
+APP2: Final = 0xE2
+APP11: Final = 0xEB
+APP13: Final = 0xED
+APP14: Final = 0xEE
+COM: Final = 0xFE
 RESTARTS: Final = frozenset(range(0xD0, 0xD8))
-STANDALONE: Final = RESTARTS | {0x01}
+MARKERS: Final = frozenset(range(0x02, PREFIX)) - RESTARTS
+"""The codes that begin a segment or end the picture."""
+
 MAX_SEGMENTS: Final = 100_000
 """Limit on the segments that ``count_scans`` visits: a picture has only a few between two scans."""
 WINDOW_BYTES: Final = 1 << 20  # How much of a file is searched at a time.
-_MARKER: Final = re.compile(rb"\xff[\x02-\xcf\xd8-\xfe]")  # neither a restart nor a stuffed 0xFF
+_MARKER: Final = re.compile(rb"\xff[\x02-\xcf\xd8-\xfe]")  # one of the MARKERS
+_FILL: Final = re.compile(rb"\xff+(?=\xff)|\xff[\x01\xd0-\xd7]")
+"""What may stand between two segments: fill bytes, or a marker without a payload."""
+
+Segment = tuple[int, int, int]
+"""A marker's code, and the start and end of its payload."""
+Skip = Callable[[int], int]
+"""Takes the offset of bytes that are no segment, and returns the offset at which to continue."""
 
 
 class Segments(NamedTuple):
     """The structure of a JPEG, up to its end or to the first damage.
 
-    ``found`` has the marker of each segment, and the start and end of its payload. ``restarts`` has
-    the offsets of all restart markers. ``end`` is where reading stopped, or None after damage.
+    ``restarts`` has the offsets of all restart markers. ``end`` is where reading stopped, or None
+    after damage.
     """
 
-    found: list[tuple[int, int, int]]
+    found: list[Segment]
     restarts: list[int]
     end: int | None
 
@@ -40,6 +62,40 @@ class _Cached(NamedTuple):
 
 
 _latest = _Cached(b"", Segments([], [], None))
+
+
+def read_segments(
+    data: Data, skip_stray: Skip, skip_scan: Skip | None = None, markers: Container[int] = MARKERS
+) -> Iterator[Segment]:
+    """Yield the segments of a JPEG, and its end marker as an empty one. Lengths are not checked.
+
+    *skip_stray* passes over bytes that begin none of the *markers*, and *skip_scan* over the
+    entropy-coded bytes of a scan. Without *skip_scan*, the first scan's header is the last segment.
+    """
+    last_marker_at = len(data) - MARKER_BYTES
+    at = len(SOI)
+    while at <= last_marker_at:
+        start = at + SEGMENT_HEAD
+        segment_head = data[at:start]
+        marker = segment_head[1]
+        if segment_head[0] != PREFIX or marker not in markers:
+            at = skip_stray(at)
+            continue
+        at += MARKER_BYTES
+        if marker == EOI_CODE:
+            yield marker, at, at
+            return
+        at += int.from_bytes(segment_head[MARKER_BYTES:], "big")
+        yield marker, start, at
+        if marker == SOS:
+            if skip_scan is None:
+                return
+            at = skip_scan(at)
+
+
+def make_segment(marker: int, payload: bytes) -> bytes:
+    length = LENGTH_BYTES + len(payload)
+    return bytes((PREFIX, marker)) + length.to_bytes(LENGTH_BYTES, "big") + payload
 
 
 def segments(data: bytes) -> Segments:
@@ -108,70 +164,65 @@ def lenient_segments(data: bytes) -> Segments:
 
 def count_scans(data: Data, limit: int) -> int:
     """Return the number of scans; stop counting once it exceeds *limit*."""
+    skip = _WindowSearch(data).next_marker
     scans = 0
-    at = len(SOI)
-    window_start = 0
-    window = b""
-    for _ in range(MAX_SEGMENTS):
-        # Read the file one window at a time, until a window has a marker at or after `at`.
-        while (marker := _MARKER.search(window, max(0, at - window_start))) is None:
-            # The next window repeats the last byte of this window, which may begin a marker.
-            window_start = max(at, window_start + len(window) - 1)
-            window = data[window_start : window_start + WINDOW_BYTES]
-            if len(window) < MARKER_BYTES:
-                return scans
-        code = window[marker.end() - 1]
-        at = window_start + marker.end()
-        if code == EOI_CODE or scans > limit:
-            return scans
-        if code == SOS:
+    for number, (marker, _, _) in enumerate(read_segments(data, skip, skip)):
+        if marker == SOS:
             scans += 1
-        at += int.from_bytes(data[at : at + LENGTH_BYTES], "big")  # skip the segment
-    return limit + 1  # too many segments count as too many scans
+        if scans > limit or number == MAX_SEGMENTS:  # too many segments count as too many scans
+            return limit + 1
+    return scans
+
+
+class _WindowSearch:
+    """Search a file for markers from front to back, with one window of it in memory."""
+
+    def __init__(self, data: Data) -> None:
+        self._data = data
+        self._window = b""
+        self._start = 0
+
+    def next_marker(self, at: int) -> int:
+        """Return the offset of the first marker at or after *at*, or else the file's size."""
+        while (found := _MARKER.search(self._window, max(0, at - self._start))) is None:
+            # The next window repeats the last byte of this window, which may begin a marker.
+            self._start = max(at, self._start + len(self._window) - 1)
+            self._window = self._data[self._start : self._start + WINDOW_BYTES]
+            if len(self._window) < MARKER_BYTES:
+                return len(self._data)
+        return self._start + found.start()
 
 
 def _read(data: bytes, *, every_byte: bool, strict: bool) -> Segments:
-    found: list[tuple[int, int, int]] = []
+    """Collect the segments up to the end marker, or without *every_byte* up to the first scan."""
+    found: list[Segment] = []
     restarts: list[int] = []
-    try:
-        end = _walk(data, found, restarts if every_byte else None, strict=strict)
-    except DAMAGE:
-        end = None
-    return Segments(found, restarts, end)
+    skip_stray = partial(_skip_fill if strict else _next_marker, data)
+    skip_scan = partial(_scan_end, data, restarts=restarts) if every_byte else None
+    file_size = len(data)
+    with suppress(*DAMAGE):
+        for segment in read_segments(data, skip_stray, skip_scan):
+            marker, start, end = segment
+            if not start <= end <= file_size:
+                break
+            if marker == EOI_CODE:
+                return Segments(found, restarts, end)
+            found.append(segment)
+            if marker == SOS and not every_byte:
+                return Segments(found, restarts, end)
+    return Segments(found, restarts, None)
 
 
-def _walk(
-    data: bytes, found: list[tuple[int, int, int]], restarts: list[int] | None, *, strict: bool
-) -> int:
-    """Collect the segments in *found*, and return the offset after the last one.
+def _skip_fill(data: bytes, at: int) -> int:
+    """Skip fill bytes. Other bytes are damage: they could hide data from the privacy check."""
+    if fill := _FILL.match(data, at):
+        return fill.end()
+    raise BrokenContainerError("a marker is missing")
 
-    Stops at the first scan if *restarts* is None. With *strict*, bytes between segments are damage,
-    because they could hide data from the privacy check.
-    """
-    at = len(SOI)
-    while True:
-        if not strict and (next_marker := _MARKER.search(data, at)):
-            at = next_marker.start()
-        if data[at] != PREFIX:
-            raise BrokenContainerError("a marker is missing")
-        while data[at] == PREFIX:  # any number of fill bytes may precede a marker
-            at += 1
-        marker = data[at]
-        at += 1
-        if marker == EOI_CODE:
-            return at
-        if marker in STANDALONE:
-            continue
-        payload_start = at + LENGTH_BYTES
-        end = at + int.from_bytes(data[at:payload_start], "big")
-        if not payload_start <= end <= len(data):
-            raise BrokenContainerError("a segment is truncated")
-        found.append((marker, payload_start, end))
-        at = end
-        if marker == SOS:
-            if restarts is None:
-                return at
-            at = _scan_end(data, at, restarts)
+
+def _next_marker(data: bytes, at: int) -> int:
+    found = _MARKER.search(data, at)
+    return found.start() if found else len(data)
 
 
 def _scan_end(data: bytes, at: int, restarts: list[int]) -> int:

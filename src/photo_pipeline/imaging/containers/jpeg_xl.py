@@ -4,9 +4,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, BrokenContainerError
-from photo_pipeline.imaging.containers.box_reader import Box, file_boxes
+from photo_pipeline.imaging.containers.boxes import Box, file_boxes, make_box
 from photo_pipeline.imaging.containers.file_bytes import Data
-from photo_pipeline.imaging.content_credentials import jumbf
 
 CODESTREAM: Final = b"\xff\x0a"
 CODESTREAM_OFFSETS: Final = {b"jxlc": 0, b"jxlp": 4}
@@ -53,7 +52,7 @@ def jxl_blocks(data: bytes) -> Iterator[Block]:
         elif kind == b"xml ":
             yield Block(BlockKind.XMP, _content(data, box))
         elif kind == b"jumb":  # Content Credentials are parsed with their box header, so rebuild it
-            yield Block(BlockKind.CREDENTIALS, jumbf.box(kind, _content(data, box)))
+            yield Block(BlockKind.CREDENTIALS, make_box(kind, _content(data, box)))
         else:
             yield Block(BlockKind.UNKNOWN, name=kind.decode("latin-1"))
 

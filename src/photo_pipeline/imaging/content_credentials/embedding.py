@@ -11,31 +11,29 @@ from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final
 
-JPEG: Final = b"\xff\xd8\xff"
-PNG: Final = b"\x89PNG\r\n\x1a\n"
-WEBP: Final = b"RIFF"
+from photo_pipeline.imaging.containers import jpeg_segments, png, webp
+from photo_pipeline.imaging.containers.blocks import DAMAGE
+from photo_pipeline.imaging.containers.boxes import HEADER_BYTES
+from photo_pipeline.imaging.containers.jpeg import JUMBF, JUMBF_PART
+from photo_pipeline.imaging.containers.jpeg_segments import (
+    APP0,
+    APP11,
+    MAX_PAYLOAD,
+    SEGMENT_HEAD,
+    SOI,
+    head,
+    make_segment,
+)
+from photo_pipeline.imaging.containers.multi_picture import ENTRY, find_entries
+
+JPEG: Final = jpeg_segments.SIGNATURE
+PNG: Final = png.SIGNATURE
+WEBP: Final = webp.SIGNATURE
 MAGIC: Final = (JPEG, PNG, WEBP)  # The formats that can embed a manifest store.
-APP0, APP2, APP11, SOS = 0xE0, 0xE2, 0xEB, 0xDA  # JPEG markers; SOS starts the scan
-PAYLOAD_AT: Final = 4  # the offset in a JPEG segment, after its marker and length
-TWO_PICTURES: Final = bytes.fromhex(
-    "4d5046004d4d002a000000080003"  # MPF, big endian, three tags at offset 8
-    "b00000070000000430313030"  # version 0100
-    "b00100040000000100000002"  # two pictures
-    "b00200070000002000000032"  # their entries at offset 50
-    "00000000"  # the end of the tags
-)  # fmt: skip
-"""The start of the Multi-Picture Format (MPF) index in a JPEG with two pictures (CIPA DC-007)."""
-ENTRY: Final = struct.Struct(">IIIHH")
-"""An MPF entry: a picture's type, size and offset, and two dependent pictures."""
-PNG_CHUNK: Final = b"caBX"
-PNG_FIRST_CHUNK: Final = 33  # the offset after the signature and IHDR
-WEBP_CHUNK: Final = b"C2PA"
-JUMBF: Final = b"JP"
-"""The first bytes of an APP11 segment with a part of a JUMBF box (ISO/IEC 19566-5, annex D)."""
+PNG_AFTER_HEADER: Final = 33  # the offset after the signature and IHDR
 BOX_NUMBER: Final = 0x211  # identifies our box in each of the JPEG segments that it spans
-SEGMENT_HEAD: Final = 8  # "JP", number of the box, number of the segment
-BOX_HEAD: Final = 8  # length and type, which each segment repeats
-MAX_PAYLOAD: Final = 0xFFFF - 2 - SEGMENT_HEAD - BOX_HEAD  # 2: the length field counts itself
+MAX_PART_BYTES: Final = MAX_PAYLOAD - JUMBF_PART.size - HEADER_BYTES
+"""How much of the box's content fits in a JPEG segment, which also repeats the box's header."""
 
 
 def can_embed(data: bytes) -> bool:
@@ -47,25 +45,25 @@ def insertion_offset(data: bytes) -> int:
         # Bytes 0 and 1 start the file. The first segment's marker and length have 2 bytes each.
         first_marker = data[3]
         first_length = int.from_bytes(data[4:6], "big")  # counts from byte 4
-        return 4 + first_length if first_marker == APP0 else 2
-    return PNG_FIRST_CHUNK if data.startswith(PNG) else len(data)
+        return 4 + first_length if first_marker == APP0 else len(SOI)
+    return PNG_AFTER_HEADER if data.startswith(PNG) else len(data)
 
 
 def wrapped(data: bytes, store: bytes) -> bytes:
     """Return *store* as the segments or the chunk to insert into the file *data*."""
     if data.startswith(JPEG):
-        box_head = store[:BOX_HEAD]
-        box_content = store[BOX_HEAD:]
+        box_head = store[:HEADER_BYTES]
+        box_content = store[HEADER_BYTES:]
         segments = b""
-        for number, at in enumerate(range(0, len(box_content), MAX_PAYLOAD), start=1):
-            payload = JUMBF + struct.pack(">HI", BOX_NUMBER, number) + box_head
-            payload += box_content[at : at + MAX_PAYLOAD]
-            segments += struct.pack(">BBH", 0xFF, APP11, 2 + len(payload)) + payload
+        for number, at in enumerate(range(0, len(box_content), MAX_PART_BYTES), start=1):
+            payload = JUMBF_PART.pack(JUMBF, BOX_NUMBER, number) + box_head
+            payload += box_content[at : at + MAX_PART_BYTES]
+            segments += make_segment(APP11, payload)
         return segments
     if data.startswith(PNG):
-        chunk = PNG_CHUNK + store
-        return struct.pack(">I", len(store)) + chunk + struct.pack(">I", zlib.crc32(chunk))
-    return WEBP_CHUNK + struct.pack("<I", len(store)) + store
+        checksum = struct.pack(">I", zlib.crc32(png.CREDENTIALS + store))
+        return png.CHUNK_HEAD.pack(len(store), png.CREDENTIALS) + store + checksum
+    return webp.CHUNK_HEAD.pack(webp.CREDENTIALS, len(store)) + store
 
 
 def inserted(data: bytes, segments: bytes) -> bytes:
@@ -98,7 +96,7 @@ def with_size(data: bytes, size: int) -> bytes:
         return b"".join((data[:4], riff_size, data[8:]))
     if not data.startswith(JPEG):
         return data
-    if entries_at := _entries(data):
+    if entries_at := find_entries(data):
         kind, _, *rest_of_entry = ENTRY.unpack_from(data, entries_at)
         _, second_size, *_ = ENTRY.unpack_from(data, entries_at + ENTRY.size)
         entry = ENTRY.pack(kind, size - second_size, *rest_of_entry)
@@ -108,54 +106,16 @@ def with_size(data: bytes, size: int) -> bytes:
 
 def _parts(data: bytes) -> Iterator[tuple[int, int]]:
     """Yield the start and end of each segment of the manifest store; stop at corrupt data."""
-    with suppress(IndexError, struct.error):
-        if data.startswith(JPEG):
-            for marker, start, end in _jpeg_segments(data):
-                if marker == APP11 and data.startswith(JUMBF, start + PAYLOAD_AT):
-                    yield start, end
-        elif data.startswith(PNG):
-            yield from _png_parts(data)
-        elif data.startswith(WEBP):
-            yield from _webp_parts(data)
-
-
-def _entries(data: bytes) -> int:
-    """Return the offset of the entries in the index of a JPEG with two pictures, else 0."""
-    with suppress(IndexError):
-        for marker, start, _ in _jpeg_segments(data):
-            if marker == APP2 and data.startswith(TWO_PICTURES, start + PAYLOAD_AT):
-                return start + PAYLOAD_AT + len(TWO_PICTURES)
-    return 0
-
-
-def _jpeg_segments(data: bytes) -> Iterator[tuple[int, int, int]]:
-    """Yield the marker, start and end of each segment before the first scan."""
-    at = 2  # after the start marker
-    while data[at] == 0xFF and data[at + 1] != SOS:  # noqa: PLR2004  # 0xFF begins a marker
-        if data.startswith(b"\xff\xff", at):  # any number of fill bytes may precede a marker
-            at += 1
-            continue
-        length = int.from_bytes(data[at + 2 : at + 4], "big")
-        end = at + 2 + max(2, length)  # the marker has 2 bytes, and so has the length field
-        yield data[at + 1], at, end
-        at = end
-
-
-def _png_parts(data: bytes) -> Iterator[tuple[int, int]]:
-    at = len(PNG)
-    while at < len(data):
-        length, kind = struct.unpack_from(">I4s", data, at)
-        end = at + 12 + length  # 12 bytes for length, type and checksum
-        if kind == PNG_CHUNK:
-            yield at, end
-        at = end
-
-
-def _webp_parts(data: bytes) -> Iterator[tuple[int, int]]:
-    at = 12  # after "RIFF", the file size and "WEBP"
-    while at < len(data):
-        kind, length = struct.unpack_from("<4sI", data, at)
-        end = at + 8 + length + length % 2  # RIFF pads chunks to an even size
-        if kind == WEBP_CHUNK:
-            yield at, end
-        at = end
+    if data.startswith(JPEG):
+        for marker, start, end in head(data).found:
+            if marker == APP11 and data.startswith(JUMBF, start):
+                yield start - SEGMENT_HEAD, end
+    elif data.startswith(PNG):
+        for kind, start, end in png.read_chunks(data):
+            if kind == png.CREDENTIALS:
+                yield start - png.CHUNK_HEAD.size, end + png.CHECKSUM_BYTES
+    elif data.startswith(WEBP):
+        with suppress(*DAMAGE):
+            for kind, start, end in webp.read_chunks(data, webp.FIRST_CHUNK, len(data)):
+                if kind == webp.CREDENTIALS:
+                    yield start - webp.CHUNK_HEAD.size, webp.padded_end(start, end)

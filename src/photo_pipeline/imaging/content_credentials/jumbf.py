@@ -8,14 +8,13 @@ its description box, with a UUID, a byte of flags, and optionally a label and a 
 """
 
 import json
-import struct
 from collections.abc import Iterator
 from itertools import count
 from typing import Any, Final, NamedTuple
 
+from photo_pipeline.imaging.containers.boxes import HEADER_BYTES, Box, make_box, read_boxes
 from photo_pipeline.imaging.content_credentials import cbor
 
-HEADER_BYTES: Final = 8  # the length and type of a box
 SUPERBOX: Final = b"jumb"
 DESCRIPTION: Final = b"jumd"
 TYPE_SUFFIX: Final = bytes.fromhex("00110010800000aa00389b71")
@@ -49,19 +48,15 @@ class Content(NamedTuple):
                 return None
 
 
-def box(kind: bytes, payload: bytes) -> bytes:
-    return struct.pack(">I4s", HEADER_BYTES + len(payload), kind) + payload
-
-
 def superbox(kind: bytes, label: str, content: bytes) -> bytes:
     """Return a labelled box that contains the boxes *content*."""
     flags = bytes((LABELLED | REQUESTABLE,))
     description = kind + TYPE_SUFFIX + flags + label.encode() + b"\0"
-    return box(SUPERBOX, box(DESCRIPTION, description) + content)
+    return make_box(SUPERBOX, make_box(DESCRIPTION, description) + content)
 
 
 def cbor_box(label: str, value: Any) -> bytes:
-    return superbox(b"cbor", label, box(b"cbor", cbor.encode(value)))
+    return superbox(b"cbor", label, make_box(b"cbor", cbor.encode(value)))
 
 
 def read_contents(data: bytes) -> Iterator[Content]:
@@ -72,7 +67,7 @@ def read_contents(data: bytes) -> Iterator[Content]:
     if len(data) > MAX_STORE_BYTES:
         raise ValueError(f"more than {MAX_STORE_BYTES} bytes")
     value_bytes = 0
-    for content in _read(data, (), MAX_DEPTH, count()):
+    for content in _read(data, _boxes(data, 0, len(data)), (), count()):
         if content.kind in VALUES:
             value_bytes += len(content.payload)
             if value_bytes > MAX_VALUE_BYTES:
@@ -81,39 +76,42 @@ def read_contents(data: bytes) -> Iterator[Content]:
 
 
 def _read(
-    data: bytes, labels: tuple[str, ...], depth_left: int, box_counter: Iterator[int]
+    data: bytes, boxes: Iterator[Box], labels: tuple[str, ...], box_counter: Iterator[int]
 ) -> Iterator[Content]:
-    at = 0
-    while at < len(data):
+    for kind, start, end in boxes:
         if next(box_counter) == MAX_BOXES:
             raise ValueError(f"more than {MAX_BOXES} boxes")
-        kind, payload, at = _next(data, at)
         if kind != SUPERBOX:
-            yield Content(labels, kind, payload)
+            yield Content(labels, kind, data[start:end])
             continue
-        if not depth_left:
+        if len(labels) == MAX_DEPTH:
             raise ValueError("invalid JUMBF: nested too deeply")
-        description_kind, description, content_at = _next(payload, 0)
-        if description_kind != DESCRIPTION or len(description) <= FLAGS_AT:
-            raise ValueError("invalid JUMBF: a box without description")
-        flags = description[FLAGS_AT]
+        children = _boxes(data, start, end)
+        flags, rest = _description(data, next(children, None))
         label = b""
-        rest = description[FLAGS_AT + 1 :]
         if flags & LABELLED:
             label, _, rest = rest.partition(b"\0")
         inner_labels = (*labels, label.decode())
         if rest:  # a salt, or else unknown data, for which we make up the box type "????"
             yield Content(inner_labels, b"salt" if flags & PRIVATE else b"????", rest)
-        yield from _read(payload[content_at:], inner_labels, depth_left - 1, box_counter)
+        yield from _read(data, children, inner_labels, box_counter)
 
 
-def _next(data: bytes, at: int) -> tuple[bytes, bytes, int]:
-    """Return type and payload of the box at offset *at*, and the offset of the next one."""
-    start = at + HEADER_BYTES
-    if start > len(data):
-        raise ValueError("invalid JUMBF: a box is truncated")
-    length, kind = struct.unpack_from(">I4s", data, at)
-    end = at + length if length else len(data)  # the length 0 means "up to the end"
-    if not start <= end <= len(data):
-        raise ValueError("invalid JUMBF: a box is truncated")
-    return kind, data[start:end], end
+def _description(data: bytes, first: Box | None) -> tuple[int, bytes]:
+    """Return the flags in the *first* box of a superbox, and the bytes after them."""
+    if first is None or first.kind != DESCRIPTION or first.end - first.start <= FLAGS_AT:
+        raise ValueError("invalid JUMBF: a box without description")
+    flags_at = first.start + FLAGS_AT
+    return data[flags_at], data[flags_at + 1 : first.end]
+
+
+def _boxes(data: bytes, start: int, end: int) -> Iterator[Box]:
+    """Yield the boxes from *start* to *end*.
+
+    Refuses 64-bit sizes: no store needs them, and c2pa-python must see the boxes that were checked.
+    """
+    for box in read_boxes(data, start, end):
+        if box.start != start + HEADER_BYTES:
+            raise ValueError("invalid JUMBF: a box has a 64-bit size")
+        yield box
+        start = box.end

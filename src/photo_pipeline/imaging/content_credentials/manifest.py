@@ -24,14 +24,9 @@ from typing import Any, Final, NamedTuple
 from uuid import UUID
 
 from photo_pipeline.domain.values.provenance import SOURCE_TYPES
+from photo_pipeline.imaging.containers.boxes import HEADER_BYTES, make_box
 from photo_pipeline.imaging.content_credentials import cbor, embedding
-from photo_pipeline.imaging.content_credentials.jumbf import (
-    HEADER_BYTES,
-    box,
-    cbor_box,
-    read_contents,
-    superbox,
-)
+from photo_pipeline.imaging.content_credentials.jumbf import cbor_box, read_contents, superbox
 
 GENERATOR: Final = {"name": "Photo Pipeline", "specVersion": "2.4"}
 ALTERED: Final = "algorithmicallyEnhanced"
@@ -235,8 +230,8 @@ def _store(
     )
     manifest = (
         superbox(b"c2as", ASSERTIONS, b"".join(assertion.content for assertion in assertions)),
-        superbox(b"c2cl", CLAIM, box(b"cbor", claim)),
-        superbox(b"c2cs", SIGNATURE, box(b"cbor", sign(claim))),
+        superbox(b"c2cl", CLAIM, make_box(b"cbor", claim)),
+        superbox(b"c2cs", SIGNATURE, make_box(b"cbor", sign(claim))),
     )
     return superbox(b"c2pa", STORE, superbox(b"c2ma", label, b"".join(manifest)))
 

@@ -1,27 +1,28 @@
 """Append a gain map to a JPEG, split it off again, and find the maps that phones write."""
 
 import re
-import struct
 from collections.abc import Iterator
 from contextlib import suppress
 from typing import Final, NamedTuple
 
 from photo_pipeline.imaging.containers.blocks import DAMAGE
-from photo_pipeline.imaging.containers.jpeg import APP1
-from photo_pipeline.imaging.containers.jpeg_segments import SOI, head
-from photo_pipeline.imaging.content_credentials.embedding import (
+from photo_pipeline.imaging.containers.jpeg import MPF, XMP
+from photo_pipeline.imaging.containers.jpeg_segments import (
     APP0,
+    APP1,
     APP2,
     APP11,
-    ENTRY,
-    TWO_PICTURES,
+    MAX_PAYLOAD,
+    SEGMENT_HEAD,
+    SOI,
+    head,
+    make_segment,
 )
+from photo_pipeline.imaging.containers.multi_picture import ENTRY, TWO_PICTURES, find_entries
 from photo_pipeline.imaging.gain_map.metadata import HDRGM, GainMapMetadata
 from photo_pipeline.imaging.metadata.xmp_packet import with_description, without_description
 
 ISO: Final = b"urn:iso:std:iso:ts:21496:-1\0"
-XMP: Final = b"http://ns.adobe.com/xap/1.0/\0"
-MPF: Final = b"MPF\0"
 APPLE: Final = b"http://ns.apple.com/HDRGainMap/1.0/"
 VERSION: Final = bytes(4)
 """The primary picture's ISO payload: minimum reader version and writer version, both 0."""
@@ -30,8 +31,6 @@ PRIMARY_TYPE, UNDEFINED_TYPE = 0x030000, 0
 BYTE_ORDER_AT: Final = len(MPF)  # The origin of the offsets in the MPF index.
 MAX_PICTURES: Final = 8
 """How many further pictures to look at. Phones write up to three, such as a depth map."""
-SEGMENT_HEAD: Final = 4  # the marker and the length before a segment's payload
-MAX_PAYLOAD: Final = 0xFFFF - 2  # the length counts its own 2 bytes
 _START: Final = re.compile(rb"\xff\xd8\xff")  # starts a JPEG; twice as fast as ``bytes.find``
 
 DIRECTORY: Final = (
@@ -63,7 +62,7 @@ def joined(parts: Parts, metadata: GainMapMetadata) -> bytes:
     picture, gain_map = parts
     # The second picture in the file is the map, with its metadata in both forms.
     packet = with_description(b"", metadata.xmp())
-    map_file = SOI + _segment(APP1, XMP + packet) + _segment(APP2, ISO + metadata.iso())
+    map_file = SOI + make_segment(APP1, XMP + packet) + make_segment(APP2, ISO + metadata.iso())
     map_file += gain_map[len(SOI) :]
     # The first picture announces the map in its XMP, and in an ISO segment.
     xmp_start, xmp_end = _xmp(picture)
@@ -71,7 +70,7 @@ def joined(parts: Parts, metadata: GainMapMetadata) -> bytes:
     packet = with_description(old_packet, DIRECTORY.format(len(map_file)))
     if len(XMP + packet) > MAX_PAYLOAD:
         return picture
-    announcements = _segment(APP1, XMP + packet) + _segment(APP2, ISO + VERSION)
+    announcements = make_segment(APP1, XMP + packet) + make_segment(APP2, ISO + VERSION)
     before_index = picture[:xmp_start] + announcements
     # The MPF index follows. An entry has a picture's type, size and offset, and two unused fields.
     index_size = SEGMENT_HEAD + len(TWO_PICTURES) + 2 * ENTRY.size
@@ -80,20 +79,20 @@ def joined(parts: Parts, metadata: GainMapMetadata) -> bytes:
     map_offset = first_size - origin
     entries = ENTRY.pack(PRIMARY_TYPE, first_size, 0, 0, 0)
     entries += ENTRY.pack(UNDEFINED_TYPE, len(map_file), map_offset, 0, 0)
-    index = _segment(APP2, TWO_PICTURES + entries)
+    index = make_segment(APP2, TWO_PICTURES + entries)
     return b"".join((before_index, index, picture[xmp_end:], map_file))
 
 
 def split(data: bytes) -> Parts:
     """Undo ``joined``. Any other file is returned whole, even if it has a gain map."""
     with suppress(*DAMAGE, ValueError):
-        for marker, start, end in head(data).found:
-            if marker == APP2 and data.startswith(TWO_PICTURES, start):
-                _, first_size, *_ = ENTRY.unpack_from(data, start + len(TWO_PICTURES))
-                parts, metadata = _strip_gain_map(data[:first_size], data[first_size:], end)
-                # Equal bytes prove that nothing else is in the file.
-                if joined(parts, metadata) == data:
-                    return parts
+        if entries_at := find_entries(data):
+            _, first_size, *_ = ENTRY.unpack_from(data, entries_at)
+            index_end = entries_at + 2 * ENTRY.size
+            parts, metadata = _strip_gain_map(data[:first_size], data[first_size:], index_end)
+            # Equal bytes prove that nothing else is in the file.
+            if joined(parts, metadata) == data:
+                return parts
     return Parts(data, b"")
 
 
@@ -149,7 +148,7 @@ def _strip_gain_map(first: bytes, second: bytes, mpf_end: int) -> tuple[Parts, G
     xmp_start, xmp_end = _xmp(first)
     packet = first[xmp_start + SEGMENT_HEAD + len(XMP) : xmp_end]
     packet = without_description(packet, DIRECTORY.format(len(second)))
-    remaining_xmp = _segment(APP1, XMP + packet) if packet else b""
+    remaining_xmp = make_segment(APP1, XMP + packet) if packet else b""
     picture = b"".join((first[:xmp_start], remaining_xmp, first[mpf_end:]))
     return Parts(picture, SOI + second[iso_end:]), metadata
 
@@ -164,7 +163,3 @@ def _xmp(picture: bytes) -> tuple[int, int]:
             return start - SEGMENT_HEAD, end
         at = end
     return at, at
-
-
-def _segment(marker: int, payload: bytes) -> bytes:
-    return struct.pack(">BBH", 0xFF, marker, 2 + len(payload)) + payload

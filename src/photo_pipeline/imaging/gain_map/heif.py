@@ -8,7 +8,7 @@ from PIL import Image
 
 from photo_pipeline.errors import TooManyPixelsError
 from photo_pipeline.imaging.containers import heif_items
-from photo_pipeline.imaging.containers.box_reader import Box
+from photo_pipeline.imaging.containers.boxes import Box
 from photo_pipeline.imaging.containers.heif_picture import boxes_by_kind, main_picture, read_metas
 from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.imaging.decode.orientation import orientation, upright

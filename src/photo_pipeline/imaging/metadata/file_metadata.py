@@ -20,11 +20,14 @@ from photo_pipeline.domain.values.texts.fields import (
     TAKEN_AT,
 )
 from photo_pipeline.domain.values.texts.groups import FIELDS, Group, with_implied
-from photo_pipeline.imaging.containers import chunks
+from photo_pipeline.imaging.containers import jpeg_segments
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, tolerant
+from photo_pipeline.imaging.containers.gif import gif_blocks
 from photo_pipeline.imaging.containers.isobmff import heif_blocks, jp2_blocks
 from photo_pipeline.imaging.containers.jpeg import jpeg_blocks
 from photo_pipeline.imaging.containers.jpeg_xl import jxl_blocks
+from photo_pipeline.imaging.containers.png import XMP_KEYWORD, png_blocks
+from photo_pipeline.imaging.containers.webp import webp_blocks
 from photo_pipeline.imaging.metadata.camera_defaults import has_grok_signature, is_camera_default
 from photo_pipeline.imaging.metadata.exif import exif_items, make_exif
 from photo_pipeline.imaging.metadata.iptc import iptc_items, resource_blocks
@@ -46,12 +49,11 @@ _TIME_PREFIXES: Final = {TAKEN_AT: "captured", DIGITIZED_AT: "digitized"}
 """EXIF and IPTC store a time in parts: the items PREFIX_at, PREFIX_time and PREFIX_offset."""
 _DETAILS: Final = {*DETAILS, RATING, SUBSECOND} - FIELDS.keys()
 
-JPEG: Final = b"\xff\xd8\xff"
 TIFF: Final = frozenset({b"II*\0", b"MM\0*", b"II+\0", b"MM\0+"})
 READERS: Final[tuple[tuple[int, bytes, Callable[[bytes], Iterator[Block]]], ...]] = (
-    (0, b"\x89PNG", chunks.png_blocks),
-    (0, b"RIFF", chunks.webp_blocks),
-    (0, b"GIF8", chunks.gif_blocks),
+    (0, b"\x89PNG", png_blocks),
+    (0, b"RIFF", webp_blocks),
+    (0, b"GIF8", gif_blocks),
     (4, b"ftyp", heif_blocks),
     (4, b"jP  ", jp2_blocks),
     (4, b"JXL ", jxl_blocks),
@@ -187,7 +189,7 @@ def file_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
 
     *every_byte* includes blocks between and after the scans of a JPEG. A BMP has no blocks.
     """
-    if data.startswith(JPEG):
+    if data.startswith(jpeg_segments.SIGNATURE):
         return tolerant(jpeg_blocks(data, every_byte=every_byte))
     if data[:4] in TIFF:
         return iter((Block(BlockKind.TIFF, data),))
@@ -241,7 +243,7 @@ def save_options(
         options["exif"] = b"Exif\0\0" + exif if format_ == "jpeg" else exif
     if xmp and format_ == "png":
         texts = PngInfo()
-        texts.add_itxt(chunks.XMP_KEYWORD, xmp.decode())
+        texts.add_itxt(XMP_KEYWORD, xmp.decode())
         options["pnginfo"] = texts
     elif xmp:
         options["xmp"] = xmp

@@ -6,8 +6,9 @@ from typing import Any
 import pytest
 from cbor2 import CBORSimpleValue, undefined
 
+from photo_pipeline.imaging.containers.boxes import make_box
 from photo_pipeline.imaging.content_credentials import cbor
-from photo_pipeline.imaging.content_credentials.jumbf import box, cbor_box, superbox
+from photo_pipeline.imaging.content_credentials.jumbf import cbor_box, superbox
 from photo_pipeline.imaging.content_credentials.labels import read_labels
 from support.labelled_photos import SOURCE_TYPE
 
@@ -110,7 +111,7 @@ def test_large_map_with_arrays_as_keys_is_refused() -> None:
 def test_ai_label_is_read_from_a_map_of_indefinite_length() -> None:
     actions = [{"action": "c2pa.created", "digitalSourceType": SOURCE_TYPE}]
     assertion = b"\xbf" + cbor.encode("actions") + cbor.encode(actions) + b"\xff"
-    store = superbox(b"cbor", "c2pa.actions.v2", box(b"cbor", assertion))
+    store = superbox(b"cbor", "c2pa.actions.v2", make_box(b"cbor", assertion))
     assert read_labels(store).source_type == "trainedAlgorithmicMedia"
 
 

@@ -16,10 +16,11 @@ from PIL import Image
 
 from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.imaging.containers.boxes import make_box
 from photo_pipeline.imaging.content_credentials import cbor, reading
 from photo_pipeline.imaging.content_credentials.certificate import sign_with
 from photo_pipeline.imaging.content_credentials.embedding import inserted, removed, wrapped
-from photo_pipeline.imaging.content_credentials.jumbf import box, cbor_box, superbox
+from photo_pipeline.imaging.content_credentials.jumbf import cbor_box, superbox
 from photo_pipeline.imaging.content_credentials.labels import SourceLabels, read_labels
 from photo_pipeline.imaging.content_credentials.manifest import Certificate, sign
 from photo_pipeline.imaging.content_credentials.reading import use_trust_list
@@ -230,7 +231,7 @@ def test_remote_manifest_is_not_fetched(camera: Files) -> None:
 @pytest.mark.slow
 def test_oversized_manifest_is_read_only_up_to_the_limits() -> None:
     many = b"\x9a" + (1_000_000).to_bytes(4, "big") + bytes(1_000_000)  # an array of zeros
-    assertion = superbox(b"cbor", "c2pa.actions", box(b"cbor", many))
+    assertion = superbox(b"cbor", "c2pa.actions", make_box(b"cbor", many))
     for store in (
         superbox(b"c2pa", "c2pa", superbox(b"c2ma", "one", assertion)),
         superbox(b"c2pa", "c2pa", superbox(b"c2ma", "one", assertion + assertion)),

@@ -4,7 +4,7 @@ from typing import IO, Final
 
 from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.containers.blocks import BrokenContainerError
-from photo_pipeline.imaging.containers.box_reader import file_boxes
+from photo_pipeline.imaging.containers.boxes import file_boxes
 from photo_pipeline.imaging.containers.file_bytes import Data, FileBytes
 from photo_pipeline.imaging.containers.heif_picture import all_items, main_picture
 from photo_pipeline.imaging.decode.headers.without_pixels import WithoutPixels

@@ -8,21 +8,24 @@ from PIL.JpegImagePlugin import JpegImageFile
 
 from photo_pipeline.imaging.containers.blocks import MAX_DISPLAY_BYTES, BrokenContainerError
 from photo_pipeline.imaging.containers.file_bytes import FileBytes
+from photo_pipeline.imaging.containers.jpeg import EXIF, XMP
 from photo_pipeline.imaging.containers.jpeg_segments import (
-    LENGTH_BYTES,
-    MARKER_BYTES,
+    APP0,
+    APP1,
     PREFIX,
+    SEGMENT_HEAD,
     SOI,
     SOS,
+    read_segments,
 )
 from photo_pipeline.imaging.decode.readers.jpeg import check_scans
 
 # The start-of-frame markers. DHT, JPG and DAC lie in the same range, but start no frame.
 FRAME_MARKERS: Final = frozenset(range(0xC0, 0xD0)) - {0xC4, 0xC8, 0xCC}
+FIRST_VALID_MARKER: Final = 0xC0
 WITHOUT_LENGTH: Final = frozenset({0xC8, *range(0xD0, 0xDA), *range(0xF0, 0xFE)})
 """Markers that Pillow reads without a length: restarts, start and end of image, and extensions."""
-APP0, APP1 = 0xE0, 0xE1
-DISPLAY_SEGMENTS: Final = (b"Exif\0\0", b"http://ns.adobe.com/xap/1.0/\0")
+PILLOW_MARKERS: Final = frozenset(range(1, PREFIX)) - WITHOUT_LENGTH
 SIZE: Final = struct.Struct(">HH")  # height and width
 SIZE_AT: Final = 5  # in a frame header, after marker, length and precision
 
@@ -56,27 +59,17 @@ def _header(data: FileBytes) -> tuple[list[bytes], int]:
     """Return the segments that describe the displayed picture, and where the first scan starts."""
     segments: list[bytes] = []
     kept_bytes = len(SOI)
-    at = len(SOI)
     file_size = len(data)
-    while at + MARKER_BYTES <= file_size:
-        marker_and_length = data[at : at + MARKER_BYTES + LENGTH_BYTES]
-        prefix, marker = marker_and_length[:MARKER_BYTES]
-        if prefix != PREFIX or marker in {0, PREFIX}:  # junk, which readers skip
-            at += 1
-            continue
-        if marker in WITHOUT_LENGTH:
-            at += MARKER_BYTES
-            continue
-        length = int.from_bytes(marker_and_length[MARKER_BYTES:], "big")
-        end = at + MARKER_BYTES + length
+    for marker, start, end in read_segments(data, _skip_byte, markers=PILLOW_MARKERS):
         if end > file_size:
             break
-        is_invalid = marker < min(FRAME_MARKERS)  # keep it, so that Pillow refuses the file
+        at = start - SEGMENT_HEAD
+        is_invalid = marker < FIRST_VALID_MARKER  # keep it, so that Pillow refuses the file
         if marker == SOS or is_invalid:
             return [*segments, data[at:end]], end
         if marker == APP1:
-            signature = data[at + 4 : at + 40]  # the first bytes after marker and length
-            affects_display = signature.startswith(DISPLAY_SEGMENTS)
+            signature = data[start : start + len(XMP)]
+            affects_display = signature.startswith((EXIF, XMP))
         else:
             affects_display = marker == APP0 or marker in FRAME_MARKERS
         # The frame header has a higher limit, so that large metadata does not crowd it out.
@@ -84,5 +77,9 @@ def _header(data: FileBytes) -> tuple[list[bytes], int]:
         if affects_display and kept_bytes < limit:
             segments.append(data[at:end])
             kept_bytes += end - at
-        at = end
     raise BrokenContainerError("no picture")
+
+
+def _skip_byte(at: int) -> int:
+    """Skip stray bytes one read at a time, as Pillow does, so that the same limit refuses them."""
+    return at + 1

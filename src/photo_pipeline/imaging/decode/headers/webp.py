@@ -4,8 +4,13 @@ import struct
 from typing import IO, Final
 
 from photo_pipeline.imaging.containers.blocks import MAX_DISPLAY_BYTES, BrokenContainerError
-from photo_pipeline.imaging.containers.chunks import CHUNK_HEAD, MAX_WEBP_CHUNKS, WEBP_FIRST_CHUNK
 from photo_pipeline.imaging.containers.file_bytes import FileBytes
+from photo_pipeline.imaging.containers.webp import (
+    FIRST_CHUNK,
+    declared_size,
+    padded_end,
+    read_chunks,
+)
 from photo_pipeline.imaging.decode.headers.without_pixels import WithoutPixels
 
 KEY_FRAME: Final = b"\x9d\x01\x2a"  # the start code of a lossy picture
@@ -19,15 +24,13 @@ METADATA: Final = {b"EXIF": ("exif", 0x08), b"XMP ": ("xmp", 0x04)}
 def read_webp(source: IO[bytes]) -> WithoutPixels:
     """Return a WebP without its pixels; raise BrokenContainerError if the file is truncated."""
     data = FileBytes(source)
-    end = CHUNK_HEAD + int.from_bytes(data[4:8], "little")  # the whole file is a chunk, "RIFF"
-    if end > len(data):
-        raise BrokenContainerError("the file is truncated")
+    size = declared_size(data)
     kind = data[12:16]  # the type of the first chunk
     head = data[20:30]  # the first bytes of its content
     if kind == b"VP8X":  # the extended format stores width - 1 and height - 1 in 3 bytes each
         width = int.from_bytes(head[4:7], "little") + 1
         height = int.from_bytes(head[7:10], "little") + 1
-        return WithoutPixels((width, height), **_metadata(data, end, flags=head[0]))
+        return WithoutPixels((width, height), **_metadata(data, size, flags=head[0]))
     if kind == b"VP8L" and head[0] == LOSSLESS:
         (bits,) = struct.unpack("<I", head[1:5])
         width = (bits & SIDE_MASK) + 1
@@ -39,23 +42,17 @@ def read_webp(source: IO[bytes]) -> WithoutPixels:
     raise BrokenContainerError("no picture")
 
 
-def _metadata(data: FileBytes, end: int, *, flags: int) -> dict[str, bytes]:
-    """Return the EXIF and XMP that *flags* announce, and validate the chunks up to *end*."""
+def _metadata(data: FileBytes, size: int, *, flags: int) -> dict[str, bytes]:
+    """Return the EXIF and XMP that *flags* announce, and validate the chunks up to *size*."""
     metadata: dict[str, bytes] = {}
-    at = WEBP_FIRST_CHUNK
     has_picture = False
-    for _ in range(MAX_WEBP_CHUNKS):
-        if at >= end:
-            if not has_picture:
-                raise BrokenContainerError("no picture")
-            return metadata
-        start = at + CHUNK_HEAD
-        kind, length = struct.unpack("<4sI", data[at:start])
+    for kind, start, end in read_chunks(data, FIRST_CHUNK, size):
+        if padded_end(start, end) > size:  # libwebp requires the padding
+            raise BrokenContainerError("a chunk is truncated")
         name, flag = METADATA.get(kind, ("", 0))
         if flags & flag and name not in metadata:
-            metadata[name] = data[start : start + min(length, MAX_DISPLAY_BYTES)]
+            metadata[name] = data[start : min(end, start + MAX_DISPLAY_BYTES)]
         has_picture |= kind in {b"VP8 ", b"VP8L", b"ANMF"}
-        at = start + length + length % 2  # RIFF pads chunks to an even size
-        if at > end:
-            raise BrokenContainerError("a chunk is truncated")
-    raise BrokenContainerError("too many chunks")
+    if not has_picture:
+        raise BrokenContainerError("no picture")
+    return metadata

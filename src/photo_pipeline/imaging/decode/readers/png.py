@@ -1,19 +1,19 @@
 """Read a PNG, also an animated one."""
 
-import io
-import struct
-from typing import IO, Any, Final
+from typing import IO, Any, Final, NamedTuple
 
 from PIL import PngImagePlugin
 from PIL.PngImagePlugin import Disposal, PngImageFile, PngStream
 
-from photo_pipeline.imaging.containers.chunks import CHUNK_HEAD, PNG_CHECKSUM_BYTES, PNG_FIRST_CHUNK
+from photo_pipeline.imaging.containers.file_bytes import FileBytes
+from photo_pipeline.imaging.containers.png import read_chunks
 from photo_pipeline.imaging.decode.colour_spaces import icc_profiles
 from photo_pipeline.imaging.decode.readers.profiles import HEAD_BYTES, add_profile
 
 USUAL_GAMMA: Final = 0.45455  # 1 / 2.2, the gamma that stands for the curve of sRGB
 GAMMA_TOLERANCE: Final = 0.01
 MAX_EXIF_BYTES: Final = 1 << 20  # the same limit as Pillow has for text chunks
+CICP_BYTES: Final = 4  # primaries, transfer function, matrix and range
 
 
 class Chunks(PngStream):
@@ -60,47 +60,46 @@ class Png(PngImageFile):
         return alphas.index(0) if 0 in alphas else 0
 
 
+class _ExtraChunks(NamedTuple):
+    """The content of the chunks that Pillow does not read when it opens a file, or b""."""
+
+    exif: bytes
+    cicp: bytes
+
+
 def open_png(source: IO[bytes]) -> PngImageFile:
     """Open a PNG; make a profile if only ``cICP``, ``cHRM`` or ``gAMA`` describe its colours."""
     image = Png(source)
-    if exif := _exif(source):
-        image.info.setdefault("exif", b"Exif\0\0" + exif)
-    add_profile(image, _profile(image, source))
+    saved_position = source.tell()
+    extra = _extra_chunks(FileBytes(source))
+    source.seek(saved_position)
+    if extra.exif:
+        image.info.setdefault("exif", b"Exif\0\0" + extra.exif)
+    add_profile(image, _profile(image, extra.cicp))
     return image
 
 
-def _exif(source: IO[bytes]) -> bytes | None:
-    """Return the last EXIF of a PNG, also if it follows the pixels; keep the file's position.
+def _extra_chunks(data: FileBytes) -> _ExtraChunks:
+    """Return the last EXIF, also if it follows the pixels, and the first ``cICP`` before them.
 
     Visits every chunk, so that a file with too many chunks is refused.
     """
-    saved_position = source.tell()
-    exif = None
-    source.seek(PNG_FIRST_CHUNK)
-    while True:
-        head = source.read(CHUNK_HEAD)
-        if len(head) < CHUNK_HEAD:
-            break
-        length, kind = struct.unpack(">I4s", head)
-        if kind == b"IEND":
-            break
-        if kind == b"eXIf":
-            exif = source.read(min(length, MAX_EXIF_BYTES))
-            length -= len(exif)
-        source.seek(length + PNG_CHECKSUM_BYTES, io.SEEK_CUR)
-    source.seek(saved_position)
-    return exif
+    exif = cicp = b""
+    after_pixels = False
+    for kind, start, end in read_chunks(data):
+        if kind == b"IDAT":
+            after_pixels = True
+        elif kind == b"eXIf":
+            exif = data[start : min(end, start + MAX_EXIF_BYTES)]
+        elif kind == b"cICP" and end - start == CICP_BYTES and not after_pixels:
+            cicp = cicp or data[start:end]
+    return _ExtraChunks(exif, cicp)
 
 
-def _profile(image: PngImageFile, source: IO[bytes]) -> bytes | None:
+def _profile(image: PngImageFile, cicp: bytes) -> bytes | None:
     """Build the profile from the colour chunks, in order of precedence (PNG third edition, 4.3)."""
-    saved_position = source.tell()
-    source.seek(0)
-    head = source.read(min(saved_position, HEAD_BYTES))
-    _, cicp_header, codes = head.partition(b"\0\0\0\4cICP")  # the chunk's length (4) and type
-    source.seek(saved_position)
-    if cicp_header:
-        return icc_profiles.profile_from_cicp(primaries=codes[0], transfer=codes[1])
+    if cicp:
+        return icc_profiles.profile_from_cicp(primaries=cicp[0], transfer=cicp[1])
     if "icc_profile" in image.info or "srgb" in image.info:
         return None
     if "chromaticity" not in image.info and "gamma" not in image.info:

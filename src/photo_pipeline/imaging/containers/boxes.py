@@ -1,9 +1,8 @@
-"""Walk through the boxes of AVIF, HEIC and JPEG 2000 files (ISO/IEC 14496-12, 4.2)."""
+"""Walk through the boxes of AVIF, HEIC, JPEG 2000, JPEG XL and JUMBF (ISO/IEC 14496-12, 4.2)."""
 
 import struct
 from collections.abc import Iterator
-from dataclasses import dataclass
-from typing import Final
+from typing import Final, NamedTuple
 
 from photo_pipeline.imaging.containers.blocks import BrokenContainerError
 from photo_pipeline.imaging.containers.file_bytes import Data
@@ -16,8 +15,7 @@ VERSION_AND_FLAGS_BYTES: Final = 4
 """The content of a "full box", such as ``meta``, begins with its version and flags."""
 
 
-@dataclass(frozen=True, slots=True)
-class Box:
+class Box(NamedTuple):
     """A box: its type, and where its content starts and ends."""
 
     kind: bytes
@@ -61,10 +59,13 @@ def file_boxes(data: Data) -> Iterator[Box]:
 def _box(data: Data, start: int, end: int) -> tuple[Box, int]:
     """Return the box at *start*, and where the next one starts."""
     content_start = start + HEADER_BYTES
-    size, kind = struct.unpack(">I4s", data[start:content_start])
-    if size == 1:  # a 64-bit size follows
-        content_start = start + LARGE_HEADER_BYTES
-        (size,) = struct.unpack(">Q", data[start + HEADER_BYTES : content_start])
+    try:
+        size, kind = struct.unpack(">I4s", data[start:content_start])
+        if size == 1:  # a 64-bit size follows
+            content_start = start + LARGE_HEADER_BYTES
+            (size,) = struct.unpack(">Q", data[start + HEADER_BYTES : content_start])
+    except struct.error as exc:
+        raise BrokenContainerError("a box is truncated") from exc
     box_end = start + size if size else end  # size 0 means "up to the end"
     return Box(kind, content_start, box_end), box_end
 
@@ -79,3 +80,7 @@ def find_box(data: Data, inside: Box, *path: bytes) -> Box | None:
             return None
         parent = child
     return parent
+
+
+def make_box(kind: bytes, content: bytes) -> bytes:
+    return struct.pack(">I4s", HEADER_BYTES + len(content), kind) + content
