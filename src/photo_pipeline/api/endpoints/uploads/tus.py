@@ -2,6 +2,9 @@
 
 Only the caller that started an upload may continue it; the field ``holder`` names that caller. The
 upload's *writer* is the one request that is appending bytes at the moment.
+
+Hand-written because most of it is this service's rules: callers, limits and storage. aiohttp-tus
+was last released in 2022, and reads each request into memory.
 """
 
 import asyncio
