@@ -94,7 +94,9 @@ class MultipartReader:
         try:
             self._parser.write(data)
         except FormParserError as error:
-            raise InvalidRequestError(f"malformed multipart body: {error}") from None
+            raise InvalidRequestError(
+                f"malformed multipart body: invalid boundary or headers of a part: {error}"
+            ) from None
         if self._received_bytes - self._parsed.content_bytes > MAX_FRAMING_BYTES:
             raise InvalidRequestError(
                 f"malformed multipart body: more than {MAX_FRAMING_BYTES} bytes are not the "
