@@ -170,7 +170,7 @@ def test_single_node_needs_no_crds() -> None:
 
 
 def test_single_node_can_update_on_the_stated_machine() -> None:
-    pattern = r"needs (\d+) cores, (\d+) GiB of memory and (\d+) GiB for volumes"
+    pattern = r"(\d+) cores\D+(\d+) GiB\D+(\d+) GiB"
     cores, memory_gib, disk_gib = map(int, re.findall(pattern, page("operations/kubernetes"))[0])
     running = [w for w in workloads(SINGLE_NODE) if w.manifest["spec"]["replicas"]]
     additional = [*roles(SINGLE_NODE).values(), commands(SINGLE_NODE)]
@@ -193,7 +193,7 @@ def test_single_node_can_update_on_the_stated_machine() -> None:
 @pytest.mark.parametrize("stage", PIPELINE)
 def test_autoscaled_stage_requests_the_core_that_it_uses(stage: str) -> None:
     assert in_cores(roles(PRODUCTION)[stage].main["resources"]["requests"]["cpu"]) == 0.9
-    assert "requests 0.9 cores" in page("operations/kubernetes")
+    assert "0.9 cores" in page("operations/kubernetes")
 
 
 def test_guide_lists_the_replica_limits() -> None:

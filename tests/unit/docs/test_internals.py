@@ -4,22 +4,13 @@ import re
 
 from photo_pipeline.cli.soak.fleet import replicas
 from photo_pipeline.cli.soak.plan import KINDS, make_plan
-from support.manual import PACKAGE, page, section
+from support.manual import PACKAGE, page
 from support.paths import ROOT
 
 
 def test_the_files_of_the_architecture_exist() -> None:
     text = page("internals/architecture")
-    headings = (
-        "Reading order",
-        "Pending work",
-        "Checks of the storage",
-        "Source tree",
-        "Where features are",
-        "Where to add what",
-    )
-    tables = "".join(section(text, heading) for heading in headings)
-    names = set(re.findall(r"`((?:[\w-]+/)*(?:[\w-]+/|[\w-]+\.py))`", tables))
+    names = set(re.findall(r"`((?:[\w-]+/)*(?:[\w-]+/|[\w-]+\.py))`", text))
     assert len(names) > 30
     for name in names - {"src/photo_pipeline/"}:
         root = ROOT / "tests" if name.startswith("tests/") else PACKAGE

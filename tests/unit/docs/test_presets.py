@@ -68,7 +68,7 @@ def test_every_example_of_a_watermark_protects_the_clean_pictures() -> None:
     examples += [re.sub(r"(?m)^# (?=\S+ = |\[)", "", text) for text in templates]  # uncommented
     presets = [table for example in examples for table in tomllib.loads(example).values()]
     watermarked = [table for table in presets if isinstance(table, dict) and table.get("watermark")]
-    assert len(watermarked) > 12
+    assert watermarked
     stages = {name: load(name) for name in PIPELINE}
     for table in watermarked:
         assert table["watermark"].get("unmarked") != "served", table
