@@ -16,7 +16,7 @@ from photo_pipeline import clock
 
 
 @dataclass(frozen=True, slots=True)
-class Origin:
+class ErrorOrigin:
     """Where an error was raised: its type, and the frames of this package, outermost first."""
 
     type: str
@@ -32,7 +32,7 @@ class PhotoPipelineError(Exception):
     message may succeed later. ``origin`` is set on errors that a child process reported.
     """
 
-    origin: Origin | None = None
+    origin: ErrorOrigin | None = None
 
     code: ClassVar[str] = "internal"
     retryable: ClassVar[bool] = False

@@ -12,7 +12,7 @@ from photo_pipeline.api.services import SERVICES, Services
 from photo_pipeline.domain.messages.dead_letters.error_origin import fingerprint
 from photo_pipeline.domain.photo import PhotoError, Position, utc_now
 from photo_pipeline.domain.values.status import PhotoStatus, StageStatus
-from photo_pipeline.errors import Origin
+from photo_pipeline.errors import ErrorOrigin
 from photo_pipeline.pipeline.broker.queue_counts import QueueCount
 from support.api import api_over
 from support.fakes.dead_letters import died, make_dead_letter
@@ -47,7 +47,7 @@ class Operations:
     ) -> str:
         """Store a failed photo with its dead letter; return its id."""
         at = at or utc_now()
-        cause = fingerprint("first", code, Origin("", ()))
+        cause = fingerprint("first", code, ErrorOrigin("", ()))
         error = PhotoError(code=code, message="half of it", stage="first", fingerprint=cause)
         position = Position(stage="first", status=StageStatus.FAILED, since=at)
         more = {"status": PhotoStatus.FAILED, "error": error, "position": position}

@@ -18,7 +18,7 @@ from photo_pipeline.domain.messages.dead_letters.records import (
     photo_id_of,
 )
 from photo_pipeline.domain.values.status import PhotoStatus
-from photo_pipeline.errors import Origin, UnexpectedError, UnreadableImageError
+from photo_pipeline.errors import ErrorOrigin, UnexpectedError, UnreadableImageError
 from photo_pipeline.pipeline.stages import load
 from support.fakes.dead_letters import died, make_dead_letter
 from support.pipeline import make_photo
@@ -124,7 +124,7 @@ def test_only_equal_failures_share_a_fingerprint() -> None:
     assert found[0].frames[0].startswith("pipeline.stages.resize.")
     assert not [frame for frame in found[0].frames if any(c.isdigit() for c in frame)]
     fingerprints = {
-        fingerprint(stage, code, Origin(kind, frames))
+        fingerprint(stage, code, ErrorOrigin(kind, frames))
         for stage in ("a", "b")
         for code in ("c", "d")
         for kind in ("E", "F")
@@ -140,14 +140,14 @@ def test_same_cause_has_same_fingerprint_in_any_frame(code: str) -> None:
         ("imaging.decode.opening.open",),
         ("imaging.scale.scale", "imaging.modes.convert"),
     ]
-    origins = [Origin("E", frame_lists[0]), Origin("F", frame_lists[1])]
+    origins = [ErrorOrigin("E", frame_lists[0]), ErrorOrigin("F", frame_lists[1])]
     assert len({fingerprint("resize", code, origin) for origin in origins}) == 1
     assert len({fingerprint(stage, code, origins[0]) for stage in ("resize", "detect")}) == 2
 
 
 def test_errors_of_child_processes_keep_their_origin() -> None:
     error = UnexpectedError("ZeroDivisionError: 1/0")
-    error.origin = Origin("ZeroDivisionError", ("stages.resize._scale",))
+    error.origin = ErrorOrigin("ZeroDivisionError", ("stages.resize._scale",))
     assert origin_of(error) == error.origin
 
 
@@ -156,11 +156,11 @@ def test_the_origin_includes_the_cause() -> None:
         _raise(3)
     later = UnexpectedError("later")
     later.__cause__ = raised.value
-    assert origin_of(later) == Origin("UnexpectedError", origin_of(raised.value).frames)
+    assert origin_of(later) == ErrorOrigin("UnexpectedError", origin_of(raised.value).frames)
 
 
 def test_message_headers_preserve_the_fingerprint() -> None:
-    origin = Origin("ZeroDivisionError", ("stages.first._transform",))
+    origin = ErrorOrigin("ZeroDivisionError", ("stages.first._transform",))
     record = make_dead_letter(make_photo(), headers=died())
     assert record.fingerprint == fingerprint("first", "unexpected_error", origin)
     other = make_dead_letter(make_photo(), headers=died(message="other text", traceback=None))

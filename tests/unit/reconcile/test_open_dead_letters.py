@@ -20,7 +20,7 @@ from photo_pipeline.domain.messages.dead_letters.error_origin import fingerprint
 from photo_pipeline.domain.messages.dead_letters.records import CaseEntry, CaseState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.status import PhotoStatus
-from photo_pipeline.errors import Origin
+from photo_pipeline.errors import ErrorOrigin
 from photo_pipeline.pipeline.broker.deliveries import Delivery
 from photo_pipeline.pipeline.broker.topology import Names
 from photo_pipeline.reconcile.dead_letters import DeadLetterRecorder
@@ -143,7 +143,7 @@ def test_web_ui_and_alert_know_the_same_damaged_uploads() -> None:
 
 
 def test_manual_has_the_fingerprint_of_damaged_uploads() -> None:
-    cause = fingerprint("resize", "unreadable_image", Origin("AnyError", ("any.frame",)))
+    cause = fingerprint("resize", "unreadable_image", ErrorOrigin("AnyError", ("any.frame",)))
     page = (ROOT / "docs/operations/monitoring.md").read_text()
     assert f"dead discard --fingerprint {cause}\n" in page
 

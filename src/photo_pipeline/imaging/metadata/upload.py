@@ -21,7 +21,7 @@ from photo_pipeline.imaging.metadata.panorama import PIXELS, read_number
 
 
 @dataclass(frozen=True, slots=True)
-class Upload:
+class UploadMetadata:
     """The metadata of an upload, its manifests, and how it was made."""
 
     metadata: Metadata
@@ -58,7 +58,7 @@ class Upload:
         return {name: text for name, text in fields.items() if text}
 
 
-def read_upload(data: bytes) -> Upload:
+def read_upload(data: bytes) -> UploadMetadata:
     """Return the metadata, manifests and origin of the image file *data*.
 
     The XMP overrides the manifests, unless only the manifests label the picture as made by AI.
@@ -79,7 +79,7 @@ def read_upload(data: bytes) -> Upload:
     if labels.data_mining:
         fields.setdefault("data_mining", labels.data_mining)
     origin = make_origin(source_type, fields.get("ai_system"), told_by=told_by)
-    return Upload(replace(metadata, fields=fields), manifests, origin)
+    return UploadMetadata(replace(metadata, fields=fields), manifests, origin)
 
 
 def fitted(fields: Mapping[str, str], size: tuple[int, int], *, is_whole: bool) -> dict[str, str]:

@@ -21,7 +21,7 @@ from photo_pipeline.imaging.decode.orientation import UPRIGHT, orientation
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.encode import encode
 from photo_pipeline.imaging.metadata.file_metadata import save_options
-from photo_pipeline.imaging.metadata.upload import Upload, fitted, read_upload
+from photo_pipeline.imaging.metadata.upload import UploadMetadata, fitted, read_upload
 
 COMPARED_SIDE: Final = 256  # in pixels; a small size lets a JPEG decode at 1/8 scale
 _EQUAL: Final = FidelityReceipt(ssim=1.0, colour_difference=0.0)
@@ -55,7 +55,7 @@ def check(original: bytes, delivered: bytes, parameters: ResizeParameters) -> Re
     return receipts({DELIVERY: expected})[DELIVERY]
 
 
-def _copy(original: bytes, upload: Upload, parameters: ResizeParameters) -> Picture | None:
+def _copy(original: bytes, upload: UploadMetadata, parameters: ResizeParameters) -> Picture | None:
     """Return the rendition with the coded picture of *original*, if that shows the photo."""
     if parameters.edit or sniff(original[:HEAD_BYTES]) != "jpeg":
         return None
@@ -83,7 +83,7 @@ def _metadata_carrier(original: bytes, fields: Mapping[str, str]) -> bytes:
 
 
 def _receipt_of_copy(
-    copy: bytes, original: bytes, upload: Upload, parameters: ResizeParameters
+    copy: bytes, original: bytes, upload: UploadMetadata, parameters: ResizeParameters
 ) -> Receipt:
     fields = _fields(upload, displayed_size(original), parameters)
     return Receipt(
@@ -110,13 +110,15 @@ def _open(original: bytes, parameters: ResizeParameters) -> Opened:
 
 
 def _expected(
-    data: bytes, opened: Opened, upload: Upload, parameters: ResizeParameters
+    data: bytes, opened: Opened, upload: UploadMetadata, parameters: ResizeParameters
 ) -> Expected:
     made = Made(data, Reference(opened.image))
     fields = _fields(upload, opened.image.size, parameters)
     return Expected(made, upload.metadata, fields, opened.gamut)
 
 
-def _fields(upload: Upload, size: tuple[int, int], parameters: ResizeParameters) -> dict[str, str]:
+def _fields(
+    upload: UploadMetadata, size: tuple[int, int], parameters: ResizeParameters
+) -> dict[str, str]:
     is_whole = not (parameters.edit and parameters.edit.moves_pixels)
     return fitted(upload.fields_to_write(parameters.metadata), size, is_whole=is_whole)

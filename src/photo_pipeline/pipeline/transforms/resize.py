@@ -51,7 +51,7 @@ from photo_pipeline.imaging.encode import (
 )
 from photo_pipeline.imaging.gain_map.renditions import GainMaps
 from photo_pipeline.imaging.graphics import encode_graphic, encode_photo, is_graphic
-from photo_pipeline.imaging.metadata.upload import Upload, fitted, read_upload
+from photo_pipeline.imaging.metadata.upload import UploadMetadata, fitted, read_upload
 from photo_pipeline.imaging.modes import is_transparent, on_grey
 from photo_pipeline.imaging.resize.crop import WHOLE, shown_share, without_cutting
 from photo_pipeline.imaging.resize.framing import Framed, framed, render
@@ -192,7 +192,7 @@ class _Source:
     gamut: Gamut
     highlights: Highlights | None
     notes: Sequence[Note]
-    upload: Upload
+    upload: UploadMetadata
     kept: Mapping[str, str]
     reference: Reference
     framing: Framing
@@ -269,7 +269,10 @@ def _read(
 
 
 def _measure(
-    image: Image.Image, upload: Upload, displayed: tuple[int, int], parameters: ResizeParameters
+    image: Image.Image,
+    upload: UploadMetadata,
+    displayed: tuple[int, int],
+    parameters: ResizeParameters,
 ) -> Framing:
     """Return as much of the framing as the renditions need.
 
@@ -283,7 +286,7 @@ def _measure(
     return _with_saliency(_with_faces(framing, image), image)
 
 
-def _is_graphic(image: Image.Image, upload: Upload, parameters: ResizeParameters) -> bool:
+def _is_graphic(image: Image.Image, upload: UploadMetadata, parameters: ResizeParameters) -> bool:
     if parameters.size_of:  # the source may be a rendition, which is scaled and has no exposure
         return parameters.size_of == "graphic"
     is_from_camera = "exposure_time" in upload.metadata.texts  # an even sky looks like a graphic
@@ -373,7 +376,7 @@ class _Stills:
         return sharpen(image, source.sharpen, scale)
 
 
-def _labels(upload: Upload, wanted: MetadataParameters) -> dict[str, Any]:
+def _labels(upload: UploadMetadata, wanted: MetadataParameters) -> dict[str, Any]:
     """Return the metadata fields that the status document repeats."""
     fields = upload.metadata.fields
     default_data_mining = wanted.inherited.get(DATA_MINING, wanted.data_mining)

@@ -21,7 +21,7 @@ from photo_pipeline.domain.values.status import EventType, PhotoStatus
 from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.imaging.metadata.file_metadata import Metadata
 from photo_pipeline.imaging.metadata.manifests import find_manifests
-from photo_pipeline.imaging.metadata.upload import Upload
+from photo_pipeline.imaging.metadata.upload import UploadMetadata
 from photo_pipeline.pipeline.stages import load
 from support.api import Client
 from support.pipeline import World, make_photo
@@ -183,7 +183,7 @@ def test_the_next_run_writes_edited_texts_into_renditions() -> None:
     wanted = stage.typed({"metadata": {"keep": ["caption", "keywords", "alt_text", "copyright"]}})
     wanted = stage.for_photo(wanted, Subject(texts=texts))
     of_file = {"caption": "Old", "headline": "Old", "copyright": "Bob"}
-    upload = Upload(Metadata(of_file, frozenset()), find_manifests(b""), None)
+    upload = UploadMetadata(Metadata(of_file, frozenset()), find_manifests(b""), None)
     assert upload.fields_to_write(wanted.metadata) == {
         "caption": "New",
         "keywords": "a; b",

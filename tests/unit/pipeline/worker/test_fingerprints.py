@@ -8,7 +8,7 @@ from aio_pika.exceptions import PublishError
 from photo_pipeline.domain.messages.bodies import first_message
 from photo_pipeline.domain.messages.dead_letters.error_origin import fingerprint
 from photo_pipeline.domain.values.stage import Output
-from photo_pipeline.errors import Origin
+from photo_pipeline.errors import ErrorOrigin
 from photo_pipeline.pipeline.broker import publisher as publishing
 from photo_pipeline.pipeline.broker.connection import Link
 from photo_pipeline.pipeline.broker.topology import Names
@@ -19,7 +19,7 @@ def _fingerprint(world: World, stage: str) -> str:
     (letter,) = world.publisher.dead[stage]
     frames = tuple(letter.headers["x-error-frames"].split("\n"))
     found = fingerprint(
-        stage, letter.headers["x-error-code"], Origin(letter.headers["x-error-type"], frames)
+        stage, letter.headers["x-error-code"], ErrorOrigin(letter.headers["x-error-type"], frames)
     )
     for document in world.photos._documents.values():  # by which the photo is found
         assert document["error"]["fingerprint"] == found
@@ -75,7 +75,7 @@ async def test_a_message_in_the_wrong_queue() -> None:
 def test_fingerprint_depends_on_functions_but_not_on_their_modules() -> None:
     frames = ("imaging.scale.fit", "imaging.resize.scale.fit", "imaging.scale.shrink")
     first, moved, other = (
-        fingerprint("resize", "unexpected_error", Origin("ValueError", (frame,)))
+        fingerprint("resize", "unexpected_error", ErrorOrigin("ValueError", (frame,)))
         for frame in frames
     )
     assert first == moved != other

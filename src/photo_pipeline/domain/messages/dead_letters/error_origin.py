@@ -7,8 +7,8 @@ from traceback import walk_tb
 from typing import Final
 
 from photo_pipeline.errors import (
+    ErrorOrigin,
     MemoryLimitError,
-    Origin,
     PhotoPipelineError,
     TooManyPixelsError,
     UnreadableImageError,
@@ -26,7 +26,7 @@ _BAD_PHOTO_CODES: Final = frozenset(
 """Fingerprints ignore the origin of these errors, because it varies with the photo."""
 
 
-def origin_of(error: BaseException) -> Origin:
+def origin_of(error: BaseException) -> ErrorOrigin:
     """Return where *error* was raised, possibly in a child process.
 
     A frame is ``module.function``. Line numbers and frames of libraries are left out, because they
@@ -37,7 +37,7 @@ def origin_of(error: BaseException) -> Origin:
         return error.origin
     frames = tuple(_frames(error))
     non_worker_frames = tuple(frame for frame in frames if not frame.startswith(_WORKER))
-    return bounded(Origin(type(error).__name__, non_worker_frames or frames[-1:]))
+    return bounded(ErrorOrigin(type(error).__name__, non_worker_frames or frames[-1:]))
 
 
 def _frames(error: BaseException) -> Iterator[str]:
@@ -52,13 +52,13 @@ def _frames(error: BaseException) -> Iterator[str]:
         yield from origin_of(error.__cause__).frames
 
 
-def bounded(origin: Origin) -> Origin:
+def bounded(origin: ErrorOrigin) -> ErrorOrigin:
     """Limit the size of *origin*, because it may come from a child process or a message."""
     frames = (str(frame)[:_MAX_CHARACTERS] for frame in origin.frames[-_MAX_FRAMES:])
-    return Origin(str(origin.type)[:_MAX_CHARACTERS], tuple(frames))
+    return ErrorOrigin(str(origin.type)[:_MAX_CHARACTERS], tuple(frames))
 
 
-def fingerprint(stage: str, code: str, origin: Origin) -> str:
+def fingerprint(stage: str, code: str, origin: ErrorOrigin) -> str:
     """Return 16 hex digits that are equal for all failures with the same cause.
 
     The fingerprint depends on the stage and the code. Unless the code identifies the cause, it also
@@ -66,7 +66,7 @@ def fingerprint(stage: str, code: str, origin: Origin) -> str:
     worker, time or message, nor on modules, which may move.
     """
     if code in _BAD_PHOTO_CODES:
-        origin = Origin("", ())
+        origin = ErrorOrigin("", ())
     functions = [frame.rpartition(".")[2] for frame in origin.frames]
     kind = json.dumps([stage, code, origin.type, functions], separators=(",", ":"))
     return hashlib.sha256(kind.encode()).hexdigest()[:_FINGERPRINT_CHARACTERS]

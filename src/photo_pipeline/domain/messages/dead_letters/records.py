@@ -14,7 +14,7 @@ from photo_pipeline.domain.messages.amqp_headers import ATTEMPT, DeadLetterHeade
 from photo_pipeline.domain.messages.dead_letters.error_origin import bounded, fingerprint
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.values.status import PhotoStatus
-from photo_pipeline.errors import Origin
+from photo_pipeline.errors import ErrorOrigin
 
 BODY_BYTES: Final = 1024 * 1024
 """Longer bodies are truncated and cannot be replayed. Even a status document with a long history
@@ -149,7 +149,7 @@ def new_record(
 ) -> DeadLetterRecord:
     """Return the record of any message from the dead-letter queue of *stage*."""
     error = _error(stage, headers)
-    origin = Origin(error.type or "", error.frames)
+    origin = ErrorOrigin(error.type or "", error.frames)
     return DeadLetterRecord(
         id=dead_letter_id(stage, message_id, body),
         stage=stage,
@@ -181,7 +181,7 @@ def _error(stage: str, headers: Mapping[str, Any]) -> CaseError:
         return _broker_error(stage, headers)
     lines = (_text(headers, "frames") or "").split("\n")
     frames = tuple(filter(None, lines))
-    origin = bounded(Origin(_text(headers, "type") or "", frames))
+    origin = bounded(ErrorOrigin(_text(headers, "type") or "", frames))
     return CaseError(
         code=code,
         message=_text(headers, "message") or code,

@@ -29,8 +29,8 @@ from photo_pipeline.errors import (
     BadInputError,
     BlobUnavailableError,
     DecoderCrashedError,
+    ErrorOrigin,
     MemoryLimitError,
-    Origin,
     PhotoPipelineError,
     RefusedByStageError,
     ServiceUnavailableError,
@@ -203,7 +203,7 @@ def _error(reported: Mapping[str, Any], *, confined: bool) -> PhotoPipelineError
         error = cls(message)
     else:
         error = UnexpectedError(message)
-    error.origin = bounded(Origin(reported["type"], tuple(reported["frames"])))
+    error.origin = bounded(ErrorOrigin(reported["type"], tuple(reported["frames"])))
     if traceback_text:
         error.add_note(traceback_text)
     return error

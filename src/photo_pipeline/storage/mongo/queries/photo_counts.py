@@ -59,7 +59,7 @@ _LATEST: Final = [("finished_at", DESCENDING)]
 
 
 class MongoPhotoCounts:
-    """Implements ``PhotoCounts``. A library is all photos, or all photos of some owners."""
+    """Implements ``SiteCounts``. A library is all photos, or all photos of some owners."""
 
     def __init__(self, database: Database, order: UploadOrder) -> None:
         self._collection = database["photos"]
