@@ -64,7 +64,7 @@ def signed_headers(
     """Return the signature headers; *timestamp* is the time of this attempt in Unix seconds.
 
     The header has one signature for each key. Outside a rotation it must have only one signature,
-    because receivers written for 0.1.0 may compare the whole header.
+    because a receiver may compare the whole header.
     """
     content = b".".join((webhook_id.encode(), str(timestamp).encode(), body))
     digests = (hmac.digest(each, content, sha256) for each in (key, *more_keys))

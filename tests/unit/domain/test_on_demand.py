@@ -172,7 +172,7 @@ def test_avif_is_served_only_on_request() -> None:
         assert (picture.source, picture.source_suffices) == (source, source_suffices)
 
 
-@pytest.mark.parametrize("has_fact", [True, False], ids=["current", "stored by 0.2.0"])
+@pytest.mark.parametrize("has_fact", [True, False], ids=["current", "without the fact"])
 @pytest.mark.parametrize(("alpha", "expected"), [(0, "png"), (255, "jpeg")])
 def test_the_fallback_format_keeps_transparency(alpha: int, expected: str, has_fact: bool) -> None:
     image = scene((400, 300)).convert("RGBA")
@@ -320,7 +320,7 @@ def download(photo: Photo, files: dict[str, bytes], width: int, accepted: tuple[
     return output.pictures[0].data
 
 
-@pytest.mark.parametrize("has_fact", [True, False], ids=["current", "stored by 0.3.0"])
+@pytest.mark.parametrize("has_fact", [True, False], ids=["current", "without the fact"])
 def test_graphic_stays_crisp_if_avif_is_accepted(has_fact: bool) -> None:
     chart = Image.new("RGB", (700, 300), "white")
     for n in range(12):

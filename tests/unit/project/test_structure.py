@@ -1,6 +1,7 @@
 """The rules for the source tree that import-linter, ruff and mypy do not check."""
 
 import ast
+import re
 from collections import defaultdict
 from collections.abc import Container, Iterator
 from graphlib import CycleError, TopologicalSorter
@@ -97,3 +98,19 @@ def test_only_the_verdict_rules_use_the_steps_of_moderation(modules) -> None:
     }
 
     assert users == {"photo_pipeline.domain.rules.verdicts"}
+
+
+def test_only_migrations_name_a_release() -> None:
+    """Elsewhere, a comment on a reader describes the stored data, and not who has written it."""
+    # After a quote or "=", a number is a value, such as the version of a library.
+    release = re.compile(
+        r"(?<![\w.=\"])0\.\d+\.0\b(?!\.\d)|(?:earl(?:y|ier)|older)\s+release", re.IGNORECASE
+    )
+    sources = [*PACKAGE.rglob("*.py"), *PACKAGE.glob("web/page/**/*.js")]
+    found = [
+        f"{path.relative_to(PACKAGE)}: {mention}"
+        for path in sources
+        if not path.is_relative_to(PACKAGE / "migrations")
+        for mention in release.findall(path.read_text())
+    ]
+    assert found == []
