@@ -10,9 +10,9 @@ from pathlib import Path
 import pytest
 
 import photo_pipeline
+from photo_pipeline.domain.rules import verdicts
 
 PACKAGE = Path(photo_pipeline.__file__).parent
-RELEASED_TWICE = {"Origin", "PhotoCounts", "Upload"}
 
 
 @pytest.fixture(scope="module")
@@ -71,7 +71,7 @@ def test_class_names_are_unique(modules):
     defined_in = defaultdict(list)
     for module, tree in modules.items():
         for node in tree.body:
-            if isinstance(node, ast.ClassDef) and node.name not in RELEASED_TWICE:
+            if isinstance(node, ast.ClassDef):
                 defined_in[node.name].append(module)
     assert {name: found for name, found in defined_in.items() if len(found) > 1} == {}
 
@@ -97,7 +97,7 @@ def test_only_the_verdict_rules_use_the_steps_of_moderation(modules) -> None:
         if isinstance(node, ast.ImportFrom) and steps & {alias.name for alias in node.names}
     }
 
-    assert users == {"photo_pipeline.domain.rules.verdicts"}
+    assert users == {verdicts.__name__}
 
 
 def test_only_migrations_name_a_release() -> None:
