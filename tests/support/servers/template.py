@@ -26,6 +26,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from importlib import import_module
 from pathlib import Path
+from unittest.mock import patch
 
 from photo_pipeline.pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.paths import ROOT
@@ -48,6 +49,7 @@ MODULES = (
     TEXT_MODEL,
     "photo_pipeline.runtime.log",
     f"{COMMAND}.commands",
+    f"{COMMAND}.process_setup",
     "uvloop",
     *(f"photo_pipeline.roles.{name}" for name in ("api", "consumers", "reconcile", "subscribers")),
     "photo_pipeline.pipeline.worker.sandbox.executor",
@@ -303,15 +305,22 @@ def become(request: bytes, files: Sequence[int], channel: socket.socket) -> str:
         tempfile.tempdir = None  # read TMPDIR again
     if module == COMMAND:
         fork_children(channel)
-        if RESTORE_WATCH in environment:
-            running_site = import_module("photo_pipeline.backup.running_site")
-            running_site.WATCH_S = float(environment[RESTORE_WATCH])
-        if MIN_FILE_AGE in environment:
-            inventory = import_module("photo_pipeline.storage.inventory")
-            inventory.MIN_AGE = timedelta(seconds=float(environment[MIN_FILE_AGE]))
+        replace_delays(environment)
     else:
         channel.close()
     return module
+
+
+def replace_delays(environment: Mapping[str, str]) -> None:
+    """Apply RESTORE_WATCH and MIN_FILE_AGE. A patch fails if its constant has moved."""
+    from photo_pipeline.backup import running_site  # noqa: PLC0415  # only the template needs it
+    from photo_pipeline.storage import inventory  # noqa: PLC0415
+
+    if RESTORE_WATCH in environment:
+        patch.object(running_site, "WATCH_S", float(environment[RESTORE_WATCH])).start()
+    if MIN_FILE_AGE in environment:
+        min_age = timedelta(seconds=float(environment[MIN_FILE_AGE]))
+        patch.object(inventory, "MIN_AGE", min_age).start()
 
 
 def fork_children(channel: socket.socket) -> None:
@@ -371,9 +380,7 @@ def main() -> int:
 
     for name in MODULES:
         import_module(name)
-    for folder in ("stages", "subscribers", "transforms"):
-        for module in (ROOT / "src/photo_pipeline/pipeline" / folder).glob("[a-z]*.py"):
-            import_module(f"photo_pipeline.pipeline.{folder}.{module.stem}")
+    warming.import_stages_and_subscribers()
     _models = warming.warm_up()
     if (module := serve_forks()) == SIGLIP_TEMPLATE:
         _models += warming.load_siglip()

@@ -2,11 +2,14 @@
 
 from collections.abc import Sequence
 from contextlib import suppress
+from importlib import import_module
+from pkgutil import iter_modules
 
 from aiohttp import web
 
 from photo_pipeline.api.endpoints import all_endpoints, web_ui
 from photo_pipeline.api.server.routes import routes
+from photo_pipeline.api.uploading.file_names import decode_file_name
 from photo_pipeline.detectors import detector, faces, models
 from photo_pipeline.detectors.inference import siglip
 from photo_pipeline.detectors.inference.model_settings import model_settings
@@ -15,6 +18,7 @@ from photo_pipeline.detectors.registry import DETECTORS
 from photo_pipeline.detectors.tags import TAGS
 from photo_pipeline.domain.values.pipeline import PIPELINE
 from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.pipeline import stages, subscribers, transforms
 from photo_pipeline.pipeline.extensions import subscriber_names
 from photo_pipeline.pipeline.stages import load
 from photo_pipeline.roles.presets_file import read_plans
@@ -27,6 +31,12 @@ OTHER_MODELS = ('"models_dir"', '"object_model"', '"ocr_model"')
 """Settings of a child process that needs other models than the template has loaded."""
 MODELS_FOLDER = cache_folder()
 """The folder of the template's models. A fork with another home folder has its own."""
+
+
+def import_stages_and_subscribers() -> None:
+    for package in (stages, subscribers, transforms):
+        for module in iter_modules(package.__path__, f"{package.__name__}."):
+            import_module(module.name)
 
 
 def warm_up() -> list[object]:
@@ -48,6 +58,7 @@ def warm_up() -> list[object]:
     read_plans(read_settings({}))
     web.Application().add_routes(routes(all_endpoints()))  # ``re`` keeps the compiled patterns
     web_ui._index()  # reads the locales
+    decode_file_name("cat.jpg")  # loads the tables of chardet
     return loaded
 
 
