@@ -5,7 +5,8 @@
   reader's site.
 - ``make run`` restarts the API with the shell's settings. Other targets have their own tests.
 - So does ``./photo-pipeline up``. Both take effect at the end of their block.
-- A link to "Apply a setting" restarts the API, if the site's settings have changed.
+- A sentence that names that command, or links to "Apply a setting", restarts the API before the
+  next block, if the site's settings have changed.
 - A ``json`` or ``text`` block is the output of the preceding commands; ``…`` stands for any text.
   One more tag may follow those of a list ``"tags"``, because doubtful tags depend on the processor.
 - Any other block is appended to the file that its paragraph names, such as "Save this as `a.py`:".
@@ -41,17 +42,15 @@ from support.waiting import until
 MAX_BLOCK_S: Final = 240
 UNDERSTANDING: Final = {"PHOTO_UNDERSTANDING": "search"}
 """As in ``make run``."""
-GUIDE_SETUP: Final = page("start/guide-setup")
-API_SCRIPT: Final = section(GUIDE_SETUP, "Call the API")
+QUICKSTART: Final = page("start/quickstart")
+API_SCRIPT: Final = section(QUICKSTART, "Call the API")
 
 _SITE_SETUP: Final = (
-    section(page("start/quickstart"), "Add API keys")
-    + section(GUIDE_SETUP, "On the quickstart's site")
-    + API_SCRIPT
+    section(QUICKSTART, "Add API keys") + section(QUICKSTART, "Set up for the guides") + API_SCRIPT
 )
 _OUTPUTS: Final = ("json", "text")
 _SETTINGS_FILE: Final = "data/site/settings.env"
-_APPLY_LINK: Final = "guide-setup.md#apply-a-setting"
+_APPLY: Final = re.compile(r"`\./photo-pipeline up`|#apply-a-setting\)")
 _BLOCK: Final = re.compile(r"((?:^(?!```).+\n)*)\n```(\w+)\n((?s:.*?))^```$", re.MULTILINE)
 _FILE: Final = re.compile(r"`((?:\$SITE/|data/site/)?[\w-]+\.(?:py|m?js|html|toml|csv))`")
 _PORT: Final = re.compile(r"(?:(?<=:)|(?<=port=)|(?<=listen\())(?:8000|3000)\b")
@@ -99,7 +98,7 @@ class Reader:
         position = 0
         for block in _BLOCK.finditer(text):
             paragraph, language, code = block.groups()
-            if _APPLY_LINK in text[position : block.end()]:
+            if _APPLY.search(text, position, block.end()):
                 await self._apply_settings()
             position = block.end()
             if language == "sh":
@@ -241,7 +240,8 @@ def as_live_command(guide: str, url: str) -> str:
 
     It reads the site's four keys from standard input. The guide must write no files.
     """
-    setup = section(GUIDE_SETUP, "On a site in Docker").replace("http://localhost:8000", url)
+    setup = section(page("start/going-live"), "Follow a guide on this site").partition("\n### ")[0]
+    setup = setup.replace("http://localhost:8000", url)
     script = "".join(blocks("sh", setup + API_SCRIPT + guide))
     return shlex.join(["bash", "-eo", "pipefail", "-c", script])
 

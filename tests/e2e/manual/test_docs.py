@@ -17,7 +17,7 @@ from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.embedded.servers import EmbeddedServers
 from support.browser import route_once
 from support.exports import takeout_json, write_files
-from support.guides import UNDERSTANDING, Reader, reading, reading_guides
+from support.guides import QUICKSTART, UNDERSTANDING, Reader, reading, reading_guides
 from support.manual import PAGES, blocks, page, section
 from support.node import esbuild
 from support.notices import PHONE, notice
@@ -106,19 +106,12 @@ def in_background(text: str) -> str:
 
 
 async def test_readme(newcomer: Reader, space: Space) -> None:
-    """tests/unit/docs/test_readme.py checks the commands for Compose and Kubernetes."""
+    """tests/unit/docs/test_readme.py compares the other commands with the manual's."""
     readme = PAGES["README.md"]
-    _, stage, websocket, listener = section(readme, "The pipeline").split("\n### ")
-    listener = listener.replace('"processed_images"', f'"{space.prefix}processed_images"')
+    _, stage, *_ = section(readme, "The pipeline").split("\n### ")
     write_servers_env(newcomer, space)
     newcomer.forks = False
-    newcomer.variables["PYTHONUNBUFFERED"] = "1"  # as in a terminal
-
-    await newcomer.follow(in_background(listener))
-    await until(lambda: "listening\n" in newcomer.printed())
-    await newcomer.follow(readme.partition("\n## The pipeline\n")[0] + websocket)
-    (outcome,) = re.findall(r"such as `(.+?)`", listener)
-    await until(lambda: outcome in newcomer.printed())
+    await newcomer.follow(readme.partition("\n## Limits\n")[0])
 
     async def has_resize_workers(count: int) -> bool:
         stages = (await newcomer.get("/queues"))["stages"]
@@ -128,12 +121,27 @@ async def test_readme(newcomer: Reader, space: Space) -> None:
     await until(lambda: has_resize_workers(2))
     await newcomer.run("kill $PID")
     await until(lambda: has_resize_workers(1))
+
+
+async def test_quickstart(newcomer: Reader, space: Space, tmp_path: Path) -> None:
+    listener = section(QUICKSTART, "Listen to `processed_images`")
+    before, after = QUICKSTART.split(listener)
+    listener = listener.replace('"processed_images"', f'"{space.prefix}processed_images"')
+    write_servers_env(newcomer, space)
+    newcomer.forks = False  # one page runs the installed program
+    newcomer.variables["PYTHONUNBUFFERED"] = "1"  # as in a terminal
+    await newcomer.follow(before)
+
+    await newcomer.follow(in_background(listener))
+    await until(lambda: "listening\n" in newcomer.printed())
+    (outcome,) = re.findall(r"such as `(.+?)`", listener)
+    _, filename = outcome.split()
+    await newcomer.run(f"curl -sS -F file=@samples/{filename} {newcomer.url}/upload/")
+    await until(lambda: outcome in newcomer.printed())
     assert "PHOTO_STORAGE_URL" not in newcomer.variables, "Compose would pass it to its containers"
 
-
-async def test_quickstart(newcomer: Reader, tmp_path: Path) -> None:
-    newcomer.forks = False  # one page runs the installed program
-    await newcomer.follow(page("start/quickstart"))
+    await newcomer.follow(after)
+    assert (await newcomer.get("/session"))["trash_s"] == 30 * 24 * 3600
     assert size(tmp_path / "watermarked.jpg") == (600, 400)
     assert size(tmp_path / "small.webp") == (480, 320)
     assert size(tmp_path / "finished/mountains-orientation-3-card.jpg") == (400, 300)

@@ -22,6 +22,11 @@ def test_named_queues_are_quorum_queues() -> None:
     assert {f"{delays_s[0]:g}", f"{delays_s[-1] / 60:g}"} <= set(re.findall(r"\d+", text))
 
 
+def test_commands_that_follow_results_are_those_of_the_quickstart() -> None:
+    _, websocket, listener = blocks("sh", section(README, "The pipeline"))
+    assert {websocket, listener} <= set(blocks("sh", page("start/quickstart")))
+
+
 def test_compose_has_the_scaled_stage_and_the_management_user() -> None:
     services = yaml.safe_load((ROOT / "compose.yml").read_text())["services"]
     (stage,) = re.findall(r"--scale (\w+)=", DEPLOY)
