@@ -1,0 +1,1 @@
+"""The stages of docs/guides/own-check.md."""
