@@ -188,9 +188,9 @@ async def add_machine(first: Machine, second: Machine) -> None:
 async def add_own_check(machine: Machine) -> None:
     await machine.shell(blocks("sh", OWN_CHECK)[0])
     package = machine.checkout / "checks"
-    project, presets = blocks("toml", OWN_CHECK)
-    (package / "pyproject.toml").write_text(project.partition("vision =")[0])
-    (package / "photo_checks/classifier.py").write_text(blocks("python", OWN_CHECK)[0])
+    (presets,) = blocks("toml", OWN_CHECK)
+    project = package / "pyproject.toml"
+    project.write_text(project.read_text().partition("vision =")[0])
     (package / "photo_checks/classifier.onnx").write_bytes(redness_model())
     copy, start, *_ = blocks("sh", section(OWN_CHECK, "Install it on a site in Docker"))
     await machine.shell(copy + start)

@@ -1,6 +1,7 @@
 """In docs/guides/own-check.md, only the vision stage gets a way out of the network."""
 
 import os
+import shutil
 from pathlib import Path
 
 import pytest
@@ -18,16 +19,16 @@ from support.deployment.manifests import (
     strings,
 )
 from support.deployment.network_policies import Peer, address, allowed
-from support.manual import blocks, page
+from support.manual import DOCS, blocks, page
 
-OVERRIDE, COMPONENT, RESOURCES, OVERLAY = blocks("yaml", page("guides/own-check"))
+(OVERLAY,) = blocks("yaml", page("guides/own-check"))
 SERVICE = address("203.0.113.7")
 
 
 def test_compose_gives_only_vision_a_way_out(tmp_path: Path) -> None:
     copy_deployment(tmp_path)
     (tmp_path / "site").mkdir()
-    (tmp_path / "site/vision.yml").write_text(OVERRIDE)
+    shutil.copy(DOCS / "example/vision.yml", tmp_path / "site")
     (tmp_path / "site/settings.env").write_text("VISION_KEY=your-key\n")
     compose = read_compose(tmp_path / "compose.yml", tmp_path / "site/vision.yml")
     services = compose["services"]
@@ -50,9 +51,7 @@ def test_compose_gives_only_vision_a_way_out(tmp_path: Path) -> None:
 
 
 def _render(folder: Path, base: str) -> tuple[Object, ...]:
-    (folder / "vision").mkdir()
-    (folder / "vision/kustomization.yaml").write_text(COMPONENT)
-    (folder / "vision/vision.yaml").write_text(RESOURCES)
+    shutil.copytree(DOCS / "example/vision", folder / "vision")
     start = os.path.relpath(DEPLOY / base, folder.resolve())
     overlay = {"resources": [start], **yaml.safe_load(OVERLAY)}
     (folder / "kustomization.yaml").write_text(yaml.safe_dump(overlay))

@@ -34,6 +34,7 @@ class PackageReader:
         self.service: RoleProcess | None = None
         self.output = ""  # of the latest commands
         (folder / "samples").symlink_to(ROOT / "samples")
+        (folder / "docs").symlink_to(ROOT / "docs")
         venv.create(folder / ".venv")
         (self._site,) = folder.glob(".venv/lib/python*/site-packages")
         ours = [path for path in sys.path if path.endswith("site-packages")]
@@ -51,7 +52,7 @@ class PackageReader:
                     file.write(text)
                 continue
             *commands, last = text.splitlines()
-            if last.endswith("make run"):
+            if last.endswith(("make run", "./photo-pipeline up")):
                 await self._run("\n".join(commands))
                 await self._start(last)
             else:

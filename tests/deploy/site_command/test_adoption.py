@@ -15,10 +15,10 @@ from photo_pipeline.site.preparation import prepare
 from support.deployment.containers import copy_deployment, read_compose
 from support.deployment.recorded_clone import apply_settings, new_clone
 from support.deployment.site import EACH_STAGE, MORE_WORKERS, PUBLISH, follow
-from support.manual import blocks, page
+from support.manual import DOCS
 
 OPTION = "deploy/compose/option"
-VISION = blocks("yaml", page("guides/own-check"))[0]
+VISION = (DOCS / "example/vision.yml").read_text()
 BUCKET = "PHOTO_STORAGE_URL='s3://photos?endpoint=https://s3.example.net&region=eu'"
 FURTHER_MACHINE = r"""
 tar --create --exclude='*backup.env*' site | tar --extract --directory=../photo-pipeline

@@ -39,10 +39,8 @@ async def test_both_checks_publish_only_what_they_pass(tmp_path: Path, fleet: Fl
         guide = page("guides/own-check").replace("VISION_URL=http://$HOST_IP:8001/v1", settings)
         reader = PackageReader(guide, folder, fleet)
         await reader.add_site()
-        await reader.follow("Create the package")
-        await reader.follow("A classifier in the sandbox")
+        await reader.follow("Copy the package")
         (folder / "checks/photo_checks/classifier.onnx").write_bytes(redness_model())
-        await reader.follow("A vision model behind an API")
         await reader.follow("Install the package")
         api = reader.service
         assert api is not None

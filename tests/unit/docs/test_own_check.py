@@ -3,18 +3,18 @@
 import asyncio
 import base64
 import re
+import runpy
 import traceback
 from collections.abc import AsyncIterator
-from types import ModuleType
 
 import pytest
 
 from photo_pipeline.sdk import Output, ServiceUnavailableError
-from support.manual import blocks, page, section
+from support.manual import DOCS
 from support.paths import SAMPLES
 from support.vision_service import KEY, VisionService, completion, serving_vision
 
-PAGE = page("guides/own-check")
+STAGES = DOCS / "example/checks/photo_checks"
 UNCLEAR = ("no clear answer",)
 
 
@@ -28,16 +28,15 @@ async def service(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[VisionServic
 
 
 async def _ask(sample: str = "cat-small.jpg") -> Output:
-    (source,) = blocks("python", section(PAGE, "A vision model behind an API"))
-    module = ModuleType("example")
-    exec(source, module.__dict__)  # noqa: S102  # our own page
-    parameters = module.STAGE.typed({"model": "tiny", "question": "A cat?", "flag": "cat"})
+    stage = runpy.run_path(str(STAGES / "vision.py"))["STAGE"]
+    parameters = stage.typed({"model": "tiny", "question": "A cat?", "flag": "cat"})
     inputs = {"640": (SAMPLES / sample).read_bytes()}
-    return await asyncio.to_thread(module.STAGE.transform, inputs, parameters)
+    return await asyncio.to_thread(stage.transform, inputs, parameters)
 
 
 def test_examples_import_only_the_sdk() -> None:
-    modules = re.findall(r"^from (photo_pipeline\S*)", PAGE, re.MULTILINE)
+    sources = "".join(file.read_text() for file in STAGES.glob("*.py"))
+    modules = re.findall(r"^from (photo_pipeline\S*)", sources, re.MULTILINE)
     assert set(modules) == {"photo_pipeline.sdk"}
 
 

@@ -16,6 +16,8 @@ DEVIATION = (0.229, 0.224, 0.225)
 
 
 class ClassifierParameters(Parameters):
+    """The keys of the table ``classifier`` in a preset."""
+
     classes: dict[str, list[int]]  # for each flag, the indexes of its classes
     threshold: float = 0.5
     rendition: str = "640"
@@ -59,5 +61,5 @@ STAGE = Stage(
     transform=classify,
     reads=lambda parameters: (parameters.rendition,),
     warm=load_model,  # runs before the sandbox closes
-    ingredients=lambda parameters: {"model": model_hash()},  # a new model reuses no results
+    ingredients=lambda _: {"model": model_hash()},  # a new model reuses no results
 )

@@ -5,6 +5,7 @@ import json
 import os
 import re
 from collections.abc import Mapping
+from http import HTTPStatus
 from http.client import HTTPException
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
@@ -17,6 +18,8 @@ REFUSALS = (400, 413, 415, 422)  # the picture may be the cause, so waiting migh
 
 
 class VisionParameters(Parameters):
+    """The keys of the table ``vision`` in a preset."""
+
     model: str
     question: str
     flag: str
@@ -50,7 +53,8 @@ def send(request: Request) -> bytes:
             raise
         reason = f"the vision service returned {error.code}"  # its body might quote the key
         retry_after = error.headers.get("Retry-After", "")
-        default_s = 1 if error.code == 500 else 5  # a single picture can cause a 500
+        # A single picture can cause a 500.
+        default_s = 1 if error.code == HTTPStatus.INTERNAL_SERVER_ERROR else 5
         wait_s = int(retry_after) if retry_after.isdecimal() else default_s
         raise ServiceUnavailableError(reason, wait_s=wait_s) from None
     except (OSError, HTTPException) as error:
