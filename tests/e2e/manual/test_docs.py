@@ -260,7 +260,7 @@ async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
 
 
 async def test_uppy_xhr_options(newcomer: Reader, page: Page) -> None:
-    (snippet,) = re.findall(r"```js\n(uppy.*?)```", PAGES["docs/reference/http-api.md"], re.DOTALL)
+    (snippet,) = re.findall(r"```js\n(uppy.*?)```", PAGES["docs/reference/uploads.md"], re.DOTALL)
     script = f"""
         import Uppy from "@uppy/core";
         import XHRUpload from "@uppy/xhr-upload";

@@ -19,7 +19,8 @@ async def run_commands(reader: Reader, api: RoleProcess, text: str) -> str:
 
 async def test_examples_of_the_http_api_work(fleet: Fleet, tmp_path: Path) -> None:
     api = await fleet.start_api("api,workers")
-    reader, text = Reader(fleet, tmp_path, forks=True), page("reference/http-api")
+    reader = Reader(fleet, tmp_path, forks=True)
+    text = page("reference/uploads") + page("reference/editing") + page("reference/http-api")
     out = await run_commands(reader, api, text)
     plain, first, repeat = re.findall(r'"id":"([^"]+)","status":"queued"', out)[:3]
     assert plain != first == repeat
