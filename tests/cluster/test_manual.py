@@ -20,7 +20,13 @@ import yaml
 from photo_pipeline.roles import ROLES
 from photo_pipeline.site.env_file import EnvFile
 from support.deployment.cluster_site import ClusterSite, Provider
-from support.deployment.installation import MANUAL, SLOW_S, Installation, new_installation
+from support.deployment.installation import (
+    MANUAL,
+    RESTORING,
+    SLOW_S,
+    Installation,
+    new_installation,
+)
 from support.deployment.photos import (
     ROCKET,
     assert_found,
@@ -354,7 +360,7 @@ async def test_lost_cluster_is_restored_from_the_nightly_backup(
         assert await status_of(http, "/photos", site.keys["shop"]) == 200
         for revoked in (site.keys["moderator"], lost_console_key):
             assert await status_of(http, "/photos", revoked) == 401
-    (refill,) = re.findall(r"`(deploy/run-job .* archive --missing)`", MANUAL)
+    (refill,) = re.findall(r"`(deploy/run-job .* archive --missing)`", RESTORING)
     show(cluster.run(cluster.localize(refill)))
     assert coffee in cluster.kubectl("exec deploy/archive -- find /var/lib/photo-pipeline/archive")
     show(cluster.run_job("verify"))

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from support.manual import blocks, page
+from support.manual import blocks, page, section
 from support.paths import SAMPLES
 from support.servers.compose_stack import Stack
 from support.servers.processes import Fleet
@@ -10,7 +10,8 @@ from support.waiting import until
 
 PHOTO = SAMPLES / "rocket-adobe-rgb.jpg"
 SLOW_S = 300
-BACK_UP, RESTORE = (each for each in blocks("sh", page("operations/containers")) if ".tar" in each)
+(BACK_UP,) = blocks("sh", section(page("operations/archive"), "Copy it"))
+(RESTORE,) = blocks("sh", section(page("operations/restore"), "Restore the archive"))
 
 
 def _is_archived(stack: Stack, photo_id: str) -> bool:

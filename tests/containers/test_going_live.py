@@ -26,7 +26,7 @@ from photo_pipeline.site.ports import is_taken
 from support.backups import Library
 from support.deployment.machines import Machine, new_project, printed_keys, reachable_at
 from support.guides import as_live_command, has_outputs
-from support.manual import blocks, page
+from support.manual import blocks, page, section
 from support.owners import Caller
 from support.paths import ROOT
 from support.servers.compose_stack import run, show
@@ -34,12 +34,16 @@ from support.servers.s3 import S3Server, s3_server
 from support.waiting import until
 
 PAGE = page("start/going-live")
-INSTALL, LOCAL, GO_PUBLIC, LOOK, UP, OTHER_COMMANDS, REHEARSE, RESTORE, PUBLISH = blocks("sh", PAGE)
+INSTALL, LOCAL, GO_PUBLIC, LOOK, UP, OTHER_COMMANDS, *_ = blocks("sh", PAGE)
 (IMPORT,) = re.findall(r".* submit .*", OTHER_COMMANDS)
-(FILL_ARCHIVE,) = re.findall(r"`(\S+ archive --missing)`", page("operations/containers"))
-
 REPOSITORY, PUBLIC = blocks("ini", PAGE)
-(RESTORE_VOLUMES,) = re.findall(r"`(\S+ recover --from-backup latest)`", PAGE)
+
+RESTORE_PAGE = page("operations/restore")
+(REHEARSE,) = blocks("sh", section(RESTORE_PAGE, "Rehearse a restore"))
+RESTORE, *_ = blocks("sh", section(RESTORE_PAGE, "Restore a lost server"))
+PUBLISH, *_ = blocks("sh", section(RESTORE_PAGE, "After a restore"))
+(RESTORE_VOLUMES,) = re.findall(r"`(\S+ recover --from-backup latest)`", RESTORE_PAGE)
+(FILL_ARCHIVE,) = set(re.findall(r"`(\S+ archive --missing)`", RESTORE_PAGE))
 
 HOST = "photos.localhost"  # Caddy asks no public authority for this name's certificate
 OWN_PROXY_VARIABLE = "COMPOSE_CHECK_OWN_PROXY"

@@ -73,7 +73,7 @@ async def test_pipeline_env_limits_uploads_and_turns_the_archive_off(
     async with client.http.post(f"{stack.url}/upload/", data=form) as response:
         assert response.status == 415
 
-    (free_space,) = (b for b in blocks("sh", page("operations/containers")) if "-delete" in b)
+    (free_space,) = (b for b in blocks("sh", page("operations/archive")) if "-delete" in b)
     stack.shell(free_space, tmp_path)
     assert earlier not in _archived(stack)
 

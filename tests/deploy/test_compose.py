@@ -186,7 +186,7 @@ def test_s3_is_optional_and_known_to_the_roles() -> None:
 
 @pytest.mark.parametrize("folder", [".", "2"], ids=["default", "after a loss"])
 def test_emptied_archive_keeps_only_its_identity(folder: str, tmp_path: Path) -> None:
-    (command,) = (b for b in blocks("sh", page("operations/containers")) if "-delete" in b)
+    (command,) = (b for b in blocks("sh", page("operations/archive")) if "-delete" in b)
     _, _, expression = command.partition("/var/lib/photo-pipeline/archive \\\n")
     volume = tmp_path / "archive"
     identity = volume / folder / "storage-ids/one.txt"

@@ -42,15 +42,16 @@ NO_MIN_AGE = {MIN_FILE_AGE: "-5"}
 
 @dataclass(frozen=True)
 class Terminal:
-    """Runs the commands of the backup page on the storage of *space*."""
+    """Runs the commands of the manual on the storage of *space*."""
 
     space: Space
     folder: Path
     s3: S3Server | None
 
     def steps(self) -> tuple[str, str, str]:
-        recipe = section(page("operations/backup-tools"), "Use other tools")
-        back_up, s3_back_up, restore, s3_restore, repair = blocks("sh", recipe)
+        back_up, s3_back_up = blocks("sh", section(page("operations/backup"), "Use other tools"))
+        recipe = section(page("operations/restore"), "Restore with other tools")
+        restore, s3_restore, repair = blocks("sh", recipe)
         if self.s3:
             back_up = f"{back_up.splitlines()[0]}\n{s3_back_up}"
             restore = f"{restore.splitlines()[0]}\n{s3_restore}"

@@ -303,7 +303,8 @@ async def test_overdue_backup_is_reported(old: Server, old_fleet: Fleet) -> None
 
 def restic_recipe(word: str) -> str:
     """Return the manual's command of restic with this *word*, for a machine without Compose."""
-    (block,) = (each for each in blocks("sh", page("operations/backup")) if f" {word} " in each)
+    manual = page("operations/backup") + page("operations/restore")
+    (block,) = (each for each in blocks("sh", manual) if f" restic {word} " in each)
     return RESTIC + block.partition("./photo-pipeline restic")[2]
 
 

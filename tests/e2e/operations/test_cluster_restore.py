@@ -16,7 +16,7 @@ import pytest
 from photo_pipeline.cli import site_steps
 from photo_pipeline.site.init import write_site
 from support.backups import ROLES, Library
-from support.deployment.installation import MANUAL, Installation
+from support.deployment.installation import MANUAL, PUBLISH, Installation
 from support.deployment.manifests import IMAGE
 from support.manual import blocks
 from support.owners import OPERATOR, Caller, http_session
@@ -71,7 +71,7 @@ def test_only_the_operator_publishes_a_restored_site(cluster: Installation) -> N
     cluster.run(cluster.commands("Change").splitlines()[0])
     assert not is_published(cluster)
 
-    cluster.run(cluster.commands("Restore", 1).splitlines()[0])
+    cluster.run(cluster.localize(PUBLISH).splitlines()[0])
     assert is_published(cluster)
     assert "add --yes" in restore(cluster, 0).stderr
     assert is_published(cluster)

@@ -18,7 +18,7 @@ from support.programs import mongodump
 from support.servers.commands import run_command
 from support.servers.processes import Fleet, Space
 
-(BACK_UP,) = blocks("sh", section(page("operations/backup-tools"), "Move the demo's photos"))
+(BACK_UP,) = blocks("sh", section(page("operations/backup"), "Move the demo's photos"))
 
 
 @asynccontextmanager

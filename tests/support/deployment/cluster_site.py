@@ -12,7 +12,14 @@ import yaml
 
 from photo_pipeline.embedded.seaweedfs import BUCKET, CREDENTIALS
 from support.deployment.containers import read_compose
-from support.deployment.installation import MANUAL, SLOW_S, Installation, new_installation
+from support.deployment.installation import (
+    MANUAL,
+    PUBLISH,
+    RESTORE,
+    SLOW_S,
+    Installation,
+    new_installation,
+)
 from support.deployment.machines import printed_keys
 from support.manual import blocks, section
 from support.paths import ROOT
@@ -169,10 +176,10 @@ class ClusterSite:
         """Keep only the backup.env of *lost*, and return the commands that restore that site."""
         copy = shutil.copy(lost.folder / "backup.env", self.cluster.folder)
         shutil.rmtree(self.folder, ignore_errors=True)
-        return self.cluster.commands("Restore").replace("~/backup.env", copy)
+        return self.cluster.localize(RESTORE).replace("~/backup.env", copy)
 
     def publish(self) -> str:
-        return self.cluster.run(self.cluster.commands("Restore", 1))
+        return self.cluster.run(self.cluster.localize(PUBLISH))
 
     def cronjob(self) -> Any:
         (found,) = self.cluster.get("cronjob photo-backup")

@@ -26,6 +26,8 @@ from support.servers.compose_stack import show
 from support.waiting import until
 
 MANUAL: Final = page("operations/kubernetes")
+RESTORING: Final = section(page("operations/restore"), "Restore a cluster")
+RESTORE, PUBLISH = blocks("sh", RESTORING)
 TRIAL: Final = f"deploy/{SINGLE_NODE}"
 UNSAFE_MODEL_VARIABLE: Final = "CLUSTER_CHECK_UNSAFE_MODEL"
 """Names the image's NSFW model, if it lacks the default one."""
