@@ -165,7 +165,7 @@ def recover(
     Notes
     -----
     `recover` lists the originals that it cannot find. Copy each to the path that it prints, or
-    delete the photo and upload it again. See docs/operations/backup.md.
+    delete the photo and upload it again. See docs/operations/restore.md.
 
     With `--from-backup`, it refuses a database or a storage that running roles use. To find that
     out, it may wait for 90 seconds. The restored database supersedes the one that it came from.
