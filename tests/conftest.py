@@ -4,7 +4,6 @@ import gc
 import os
 import socket
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Any
@@ -44,16 +43,6 @@ def pytest_configure():
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
     keep_freed_memory()
     collect_seldom()
-
-
-@pytest.hookimpl(specname="pytest_configure")
-def pytest_switch_tasks_seldom():
-    """Keep a thread that wakes up from preempting another, also in all child processes.
-
-    The tests and their servers have many more threads than the machine has cores.
-    """
-    with suppress(OSError):  # a container's sandbox may have only the default policy
-        os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
 
 
 @pytest.hookimpl(specname="pytest_configure")
