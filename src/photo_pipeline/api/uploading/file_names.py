@@ -1,14 +1,16 @@
 """Decode the names of uploaded files, in whichever way the client has encoded them.
 
 Browsers and curl send raw UTF-8 (RFC 7578). Other clients use MIME or percent-encoding.
-The parameter ``filename*`` is ignored: RFC 7578 forbids it, and .NET sends ``filename`` as well.
 """
 
 import re
+import warnings
 from email.errors import HeaderParseError
 from email.header import decode_header, make_header
 from typing import Final
 from urllib.parse import unquote
+
+from aiohttp import parse_content_disposition
 
 from photo_pipeline.runtime.text.legacy_encodings import guess_text
 from photo_pipeline.runtime.text.user_input import printable
@@ -19,6 +21,20 @@ _WORD: Final = r"=\?[\w-]+(?:\*[\w-]+)?\?(?:[Bb]\?[A-Za-z0-9+/]*={0,2}|[Qq]\?[!-
 """A MIME encoded word, ``=?CHARSET?B?BASE64?=`` or ``=?CHARSET?Q?QUOTED?=`` (RFC 2047)."""
 _ENCODED_WORDS: Final = re.compile(rf"{_WORD}(?:\s+{_WORD})*", re.ASCII)
 _URI_COMPONENT: Final = re.compile(r"(?:[\w.!~*'()-]|%[0-9A-Fa-f]{2})+", re.ASCII)
+
+
+def extended_file_name(disposition: bytes) -> str | None:
+    """Return the name in the parameter ``filename*`` (RFC 8187) of a Content-Disposition header.
+
+    .NET sends that parameter although RFC 7578 forbids it, and python-multipart drops it. aiohttp
+    cannot read ``filename`` as well, because it gives up on a name such as ``a;b;c.jpg``.
+    """
+    try:
+        with warnings.catch_warnings(action="ignore"):  # aiohttp warns about each invalid header
+            _, parameters = parse_content_disposition(disposition.decode("latin-1"))
+    except (LookupError, ValueError):  # the client has named a codec that fails
+        return None
+    return parameters.get("filename*")
 
 
 def decode_file_name(name: str) -> str:

@@ -18,14 +18,14 @@ from python_multipart import MultipartParser
 from python_multipart.exceptions import FormParserError
 from python_multipart.multipart import parse_options_header
 
-from photo_pipeline.api.uploading.file_names import decode_file_name
+from photo_pipeline.api.uploading.file_names import decode_file_name, extended_file_name
 from photo_pipeline.api.uploading.incoming import Body
 from photo_pipeline.errors import InvalidRequestError
 
 STALL_S: Final = 60.0  # a client that sends nothing for this long has disconnected
 MAX_HEADER_BYTES: Final = 16 * 1024  # per header of a part; browsers send about 100
 MAX_FRAMING_BYTES: Final = 64 * 1024
-"""All bytes of a body that are not the content of a part. The parser itself would skip a preamble,
+"""All bytes of a body that are not the content of a part. The parser itself would read a preamble,
 or spaces after a boundary, for as long as a client sends."""
 
 _Headers = dict[bytes, bytes]  # by lower-case name
@@ -51,8 +51,12 @@ class MultipartReader:
     def __init__(self, content_type: str, body: Body) -> None:
         self._body = body
         self._received_bytes = 0
-        self._parsed = _ParsedItems()
-        self._parser = _new_parser(content_type, self._parsed)
+        boundary = _boundary(content_type)
+        self._parsed = _ParsedItems(boundary)
+        self._parser = _new_parser(boundary, self._parsed)
+        # The parser would skip a preamble unseen. As the content of a first part, it is checked.
+        self._parser.write(b"--" + boundary + b"\r\n\r\n\r\n")
+        self._parsed.items.clear()
 
     async def next(self) -> Part | None:
         """Return the next part, or None after the last one."""
@@ -64,10 +68,12 @@ class MultipartReader:
     def _part(self, headers: _Headers) -> Part:
         if headers.get(b"content-type", b"").lower().startswith(b"multipart/"):
             raise InvalidRequestError("nested multipart is not supported")
-        _, parameters = parse_options_header(headers.get(b"content-disposition"))
+        disposition = headers.get(b"content-disposition", b"")
+        _, parameters = parse_options_header(disposition)
         name = parameters.get(b"name", b"").decode(errors="surrogateescape")
         filename = parameters.get(b"filename", b"").decode(errors="surrogateescape")
-        return Part(name, decode_file_name(filename), self._chunks())
+        decoded_name = extended_file_name(disposition) or decode_file_name(filename)
+        return Part(name, decoded_name, self._chunks())
 
     async def _chunks(self) -> AsyncIterator[bytes]:
         while isinstance(item := await self._next_item(), bytes):
@@ -86,7 +92,9 @@ class MultipartReader:
         if not data and not self._received_bytes:
             raise InvalidRequestError("the body is empty; send the form again, with the photo")
         if not data:
-            raise InvalidRequestError("malformed multipart body: the last boundary is missing")
+            raise InvalidRequestError(
+                "malformed multipart body: the last boundary is missing or wrong"
+            )
         self._received_bytes += len(data)
         return data
 
@@ -107,9 +115,12 @@ class MultipartReader:
 class _ParsedItems:
     """Queues what the parser reports: for each part its headers, its chunks, and its end."""
 
-    def __init__(self) -> None:
+    def __init__(self, boundary: bytes) -> None:
         self.items = deque[_Headers | bytes | _EndOf]()
         self.content_bytes = 0
+        self._boundary_line = b"\n--" + boundary
+        self._is_preamble = True
+        self._tail = b""  # the last bytes of the current part, which may begin a boundary line
         self._headers: _Headers = {}
         self._name = b""  # of the current header, which may arrive in pieces
         self._value = b""
@@ -128,23 +139,46 @@ class _ParsedItems:
     def on_headers_finished(self) -> None:
         self.items.append(self._headers)
         self._headers = {}
+        self._tail = b"\n"  # the content begins a line
 
     def on_part_data(self, data: bytes, start: int, end: int) -> None:
-        self.items.append(data[start:end])
-        self.content_bytes += end - start
+        chunk = data[start:end]
+        self._refuse_boundary_line(chunk)
+        if not self._is_preamble:
+            self.items.append(chunk)
+            self.content_bytes += len(chunk)
+
+    def _refuse_boundary_line(self, chunk: bytes) -> None:
+        """Refuse content with a line that begins with the boundary (RFC 2046, 5.1.1).
+
+        The parser takes a damaged boundary line for content. The field after it would be lost, and
+        that field may be ``private``.
+        """
+        line = self._boundary_line
+        if line in self._tail + chunk[: len(line)] or line in chunk:
+            raise InvalidRequestError(
+                "malformed multipart body: each boundary needs a line of its own, with CRLF before "
+                "and after it"
+            )
+        self._tail = (self._tail + chunk[-len(line) :])[-len(line) :]
 
     def on_part_end(self) -> None:
         self.items.append(_EndOf.PART)
+        self._is_preamble = False
 
     def on_end(self) -> None:
         self.items.append(_EndOf.BODY)
 
 
-def _new_parser(content_type: str, parsed: _ParsedItems) -> MultipartParser:
+def _boundary(content_type: str) -> bytes:
     _, parameters = parse_options_header(content_type.encode(errors="surrogateescape"))
     boundary = parameters.get(b"boundary")
     if not boundary:
         raise InvalidRequestError("the Content-Type has no boundary")
+    return boundary
+
+
+def _new_parser(boundary: bytes, parsed: _ParsedItems) -> MultipartParser:
     try:
         return MultipartParser(
             boundary,

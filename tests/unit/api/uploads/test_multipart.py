@@ -21,6 +21,7 @@ LIMIT = b"\r\n--bound"
 NASTY = (b"\r", b"\n", b"\r\n", b"-", b"--", b"\r\n--", b"\r\n--boun", b"bound", b"d", b"\0")
 """Pieces of a boundary, and bytes that resemble one."""
 HEAD = b'Content-Disposition: form-data; name="file"; filename="a.jpg"\r\n\r\n'
+PRIVATE = b'Content-Disposition: form-data; name="private"\r\n\r\ntrue'
 
 
 class Network:
@@ -54,7 +55,7 @@ def _nasty(rng: random.Random) -> bytes:
     """Return content in which no line begins with the boundary, as RFC 2046 demands."""
     while True:
         data = b"".join(rng.choices(NASTY, k=rng.randrange(60)))
-        if LIMIT not in b"\r\n" + data:
+        if b"\n--bound" not in b"\n" + data:
             return data
 
 
@@ -82,6 +83,7 @@ async def test_chunks_of_a_photo_are_not_copied() -> None:
 async def test_preamble_padding_and_epilogue_are_ignored() -> None:
     parts = LIMIT + b" \t\r\n" + HEAD + b"x" + LIMIT + b"--"
     assert await _read(b"preamble" + parts + b"epilogue") == [("file", "a.jpg", b"x")]
+    assert await _read(parts + LIMIT + b"--") == [("file", "a.jpg", b"x")]
     assert await _read(LIMIT + b"--") == []
 
 
@@ -90,7 +92,12 @@ async def test_file_names_as_clients_write_them() -> None:
         (b'filename="\xe6\x97\xa5\xe6\x9c\xac.jpg"', "日本.jpg"),
         (b"filename=plain.jpg", "plain.jpg"),
         (b"\tfilename=my photo.jpg;", "my photo.jpg"),
-        (b"filename*=UTF-8''%E6%97%A5.jpg; filename=\"x.jpg\"", "x.jpg"),
+        (b"filename*=UTF-8''%E6%97%A5.jpg; filename=\"x.jpg\"", "日.jpg"),
+        (b"filename*=iso-8859-1'de'M%FCller%3B%3B.jpg", "Müller;;.jpg"),
+        (b"filename=x.jpg; filename*=UTF-8''%FC.jpg", "x.jpg"),
+        (b"filename=x.jpg; filename*=unknown''%FC.jpg", "x.jpg"),
+        (b"filename=x.jpg; filename*=undefined''%FC.jpg", "x.jpg"),  # a codec that always fails
+        (b"filename=\"a;b;c.jpg\"; filename*=utf-8''a%3Bb%3Bc.jpg", "a;b;c.jpg"),
         (
             b"filename=\"=?utf-8?B?5pelLmpwZw==?=\"; filename*=utf-8''%E6%97%A5.jpg",
             "日.jpg",
@@ -182,6 +189,27 @@ async def test_a_form_of_another_library_is_read() -> None:
 async def test_a_malformed_body_is_refused(body: bytes) -> None:
     with pytest.raises(InvalidRequestError):
         await _read(body)
+
+
+@pytest.mark.parametrize(
+    "line", [LIMIT + b"\n", LIMIT + b"x\r\n", LIMIT + b"-\r\n", LIMIT[1:] + b"\r\n"]
+)
+@pytest.mark.parametrize(
+    "before", [b"preamble", b"--bound\r\n" + HEAD + b"photo", b"--bound\r\n" + HEAD[:-2]]
+)
+async def test_a_damaged_boundary_line_cannot_hide_a_field(before: bytes, line: bytes) -> None:
+    body = before + line + PRIVATE + LIMIT + b"\r\n" + HEAD + LIMIT + b"--"
+    for size in (1, 2, 3, 7, 11, len(body)):
+        pieces = [body[at : at + size] for at in range(0, len(body), size)]
+        with pytest.raises(InvalidRequestError, match="malformed multipart body"):
+            await _read(*pieces)
+
+
+async def test_a_field_after_a_padded_boundary_is_read() -> None:
+    body = LIMIT + b"\r\n" + HEAD + b"photo" + LIMIT + b" \t\r\n" + PRIVATE + LIMIT + b"--"
+    for cut in range(1, len(body)):
+        found = await _read(body[:cut], body[cut:])
+        assert found == [("file", "a.jpg", b"photo"), ("private", "", b"true")]
 
 
 @pytest.mark.parametrize(
