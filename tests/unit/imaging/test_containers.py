@@ -70,7 +70,8 @@ def test_removing_a_manifest_restores_the_file(data: bytes) -> None:
 def test_scans_are_counted_across_windows(window: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(jpeg_segments, "WINDOW_BYTES", window)
     data = save(PICTURE, "JPEG", progressive=True)
-    assert count_scans(FileBytes(io.BytesIO(data)), 100) == data.count(b"\xff\xda")
+    _, _, start = jpeg_segments.head(data).found[-1]
+    assert count_scans(FileBytes(io.BytesIO(data)), start, 100) == data.count(b"\xff\xda")
 
 
 def test_png_walker_stops_at_the_end_chunk() -> None:

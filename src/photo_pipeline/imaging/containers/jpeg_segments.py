@@ -65,15 +65,18 @@ _latest = _Cached(b"", Segments([], [], None))
 
 
 def read_segments(
-    data: Data, skip_stray: Skip, skip_scan: Skip | None = None, markers: Container[int] = MARKERS
+    data: Data,
+    skip_stray: Skip,
+    skip_scan: Skip | None = None,
+    markers: Container[int] = MARKERS,
+    at: int = len(SOI),
 ) -> Iterator[Segment]:
-    """Yield the segments of a JPEG, and its end marker as an empty one. Lengths are not checked.
+    """Yield a JPEG's segments from *at* on, and its end marker as an empty one; check no length.
 
     *skip_stray* passes over bytes that begin none of the *markers*, and *skip_scan* over the
     entropy-coded bytes of a scan. Without *skip_scan*, the first scan's header is the last segment.
     """
     last_marker_at = len(data) - MARKER_BYTES
-    at = len(SOI)
     while at <= last_marker_at:
         start = at + SEGMENT_HEAD
         segment_head = data[at:start]
@@ -162,11 +165,15 @@ def lenient_segments(data: bytes) -> Segments:
     return _read(data, every_byte=True, strict=False)
 
 
-def count_scans(data: Data, limit: int) -> int:
-    """Return the number of scans; stop counting once it exceeds *limit*."""
+def count_scans(data: Data, start: int, limit: int) -> int:
+    """Return the number of scans; stop counting once it exceeds *limit*.
+
+    Counting begins at *start*, the first scan's data, because libjpeg continues after an end marker
+    that precedes it.
+    """
     skip = _WindowSearch(data).next_marker
-    scans = 0
-    for number, (marker, _, _) in enumerate(read_segments(data, skip, skip)):
+    scans = 1
+    for number, (marker, _, _) in enumerate(read_segments(data, skip, skip, at=start)):
         if marker == SOS:
             scans += 1
         if scans > limit or number == MAX_SEGMENTS:  # too many segments count as too many scans

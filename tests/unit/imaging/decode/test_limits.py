@@ -131,6 +131,13 @@ def test_a_jpeg_of_too_many_scans_is_refused() -> None:
     assert "scans" in refused_early(with_scans(20_000))
 
 
+def test_scans_are_counted_after_an_end_marker_in_the_header() -> None:
+    """libjpeg takes these bytes for a file with only tables, and decodes the picture after them."""
+    only_tables = b"\xff\xd8\xff\xd9"
+    assert accepted(only_tables + with_scans(MAX_SCANS)).width == 256
+    assert "scans" in refused_early(only_tables + with_scans(MAX_SCANS + 1))
+
+
 @pytest.mark.slow
 def test_scan_limit_shrinks_with_picture_size() -> None:
     """Because each scan passes over all pixels."""

@@ -36,5 +36,5 @@ def check_scans(image: JpegImageFile, data: Data, start: int) -> None:
     at = max(0, start - MARKER_BYTES - header_length)  # where the marker of such a scan would be
     if "progressive" not in image.info and data[at : at + len(full_scan_start)] == full_scan_start:
         return
-    if count_scans(data, limit) > limit:
+    if count_scans(data, start, limit) > limit:
         raise UnreadableImageError(f"The image cannot be read: it has more than {limit} scans.")
