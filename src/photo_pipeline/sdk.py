@@ -15,7 +15,7 @@ from photo_pipeline.domain.values.stage import (
 from photo_pipeline.domain.values.status import EventType, PhotoStatus
 from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.errors import PermanentError, RetryableError, ServiceUnavailableError
-from photo_pipeline.imaging.checks.receipts import certified
+from photo_pipeline.imaging.checks.receipts import make_receipt
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.encode import encode
 from photo_pipeline.imaging.scale import fit, shrink
@@ -23,7 +23,7 @@ from photo_pipeline.pipeline.subscribers import ALL_EVENTS, Handle, Subscriber, 
 
 __all__ = [  # noqa: RUF022  # grouped: stages, pictures, subscribers, errors
     "ORIGINAL", "Note", "Output", "Parameters", "Picture", "Stage", "Subject",
-    "Encoding", "encode", "fit", "open_upright", "shrink", "Receipt", "certified",
+    "Encoding", "encode", "fit", "open_upright", "shrink", "Receipt", "make_receipt",
     "ALL_EVENTS", "EventType", "Handle", "OutcomeEvent", "PhotoStatus", "StatusDocument",
     "Subscriber", "Tools",
     "PermanentError", "RetryableError", "ServiceUnavailableError",

@@ -117,7 +117,7 @@ class Picture:
     built-in stages need not set it.
 
     A name such as ``640-monochrome`` makes it a copy of the rendition ``640``. To get a receipt,
-    pass it to ``certified``. To change a field, use ``dataclasses.replace``.
+    call ``make_receipt``. To change a field, use ``dataclasses.replace``.
     """
 
     name: str
@@ -268,7 +268,7 @@ class Stage(Generic[P]):
     )
     """Check stored renditions again. The arguments are the pictures that the stage read and the
     pictures that it wrote, by name; some may be missing. Return a receipt for each rendition whose
-    source is there."""
+    source is there; ``make_receipt`` makes one."""
 
     def typed(self, parameters: Mapping[str, Any]) -> P:
         """Return *parameters* as an instance of the model, or raise ValidationError.

@@ -3,16 +3,19 @@
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from PIL import Image
+
 from photo_pipeline.domain.values.receipt import Receipt
 from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.errors import FidelityViolationError, PrivacyViolationError
 from photo_pipeline.imaging.checks.colour_profile import rendition_gamut
-from photo_pipeline.imaging.checks.fidelity import Made, compare, sample
+from photo_pipeline.imaging.checks.fidelity import WHITE, Made, Reference, compare, sample
 from photo_pipeline.imaging.checks.padding import crop_padding
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.decode.colour import Gamut
+from photo_pipeline.imaging.encode import NO_FIELDS, Fields
 from photo_pipeline.imaging.gain_map.container import split
-from photo_pipeline.imaging.metadata.file_metadata import Metadata
+from photo_pipeline.imaging.metadata.file_metadata import Metadata, read_metadata
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,6 +30,25 @@ class Expected:
     source: Metadata
     fields: Mapping[str, str]
     gamut: Gamut = Gamut.SRGB
+
+
+def make_receipt(
+    data: bytes,
+    image: Image.Image,
+    source: bytes,
+    *,
+    fields: Fields = NO_FIELDS,
+    background: str = WHITE,
+) -> Receipt:
+    """Check that the encoded picture *data* shows *image*, and has no metadata but *fields*.
+
+    *image* (RGB or RGBA), *fields* and *background* are what ``encode`` got. *source* is the file
+    that the stage has read; the receipt names which of its metadata was removed. Do not return a
+    picture from ``Stage.transform`` if its receipt has ``violations()``.
+    """
+    made = Made(data, Reference(image), background=background)
+    (receipt,) = _check_all([Expected(made, read_metadata(source), fields)])
+    return receipt
 
 
 def receipts(expected: Mapping[str, Expected]) -> dict[str, Receipt]:
