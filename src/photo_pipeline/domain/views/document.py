@@ -594,7 +594,7 @@ def _public_facts(photo: Photo) -> dict[str, dict[str, Any]]:
 
 def _detection(facts: Mapping[str, Any]) -> dict[str, Any]:
     public_facts = shown_facts(facts)
-    if stored_flags := DetectFacts(facts).flags:  # see ``Flag.stored``
+    if stored_flags := DetectFacts(facts).flags:  # a text flag may be stored as a rule
         public_facts[FLAGS] = [Flag.model_validate(flag).model_dump() for flag in stored_flags]
     return public_facts
 

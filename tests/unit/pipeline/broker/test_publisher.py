@@ -1,6 +1,7 @@
-"""Publishing while RabbitMQ is unavailable: with growing pauses, up to a limit."""
+"""What is published, and the retries while RabbitMQ is unavailable."""
 
 import asyncio
+import json
 from collections import deque
 from dataclasses import dataclass, field
 from typing import Any, cast
@@ -12,6 +13,7 @@ from pamqp.commands import Basic
 from structlog.testing import capture_logs
 
 from photo_pipeline.domain.messages.bodies import first_message
+from photo_pipeline.domain.values.moderation import Flag, Gate, Moderation, Verdict
 from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.errors import BrokerUnavailableError, StoreUnavailableError, UnroutableError
 from photo_pipeline.pipeline.broker import publisher as publishing
@@ -19,7 +21,7 @@ from photo_pipeline.pipeline.broker.connection import Link
 from photo_pipeline.pipeline.broker.publisher import FIRST_PAUSE_S, MAX_RETRY_S, Publisher
 from photo_pipeline.pipeline.broker.topology import Names
 from support.archived import Service
-from support.pipeline import TRACE, make_photo
+from support.pipeline import TRACE, make_outcome, make_photo
 from support.simulated_time import in_simulated_time
 
 UNAVAILABLE = BrokerUnavailableError("not connected")
@@ -74,6 +76,21 @@ class Broker:
 async def _publish(broker: Broker) -> None:
     message = first_message(make_photo())
     await Publisher(cast("Link", broker), Names()).work(message, trace=Trace(TRACE))
+
+
+async def test_text_flag_is_published_with_its_kind() -> None:
+    flags = (Flag(kind="text", name="phone"), Flag(kind="text", name="url", checked=False))
+    moderation = Moderation(gate=Gate.HOLD, verdict=Verdict.REVIEW, flags=flags)
+    event = make_outcome()
+    held = event.photo.model_copy(update={"moderation": moderation})
+    broker = Broker()
+    publisher = Publisher(cast("Link", broker), Names())
+    await publisher.outcome(event.model_copy(update={"photo": held}), trace=Trace(TRACE))
+    (body,) = broker.published
+    assert json.loads(body)["photo"]["moderation"]["flags"] == [
+        {"kind": "text", "name": "phone", "checked": True},
+        {"kind": "text", "name": "url", "checked": False},
+    ]
 
 
 @pytest.mark.parametrize(
