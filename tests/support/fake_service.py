@@ -257,6 +257,10 @@ class Fake:
         self.lives[name] = GOOD
         return web.json_response({}, status=202)
 
+    async def correct_upload(self, _: web.Request) -> web.Response:
+        """Respond as for texts that the photo has already."""
+        return web.json_response({"changed": [], "kept": []})
+
     def photo(self, photo_id: str, revision: int | None = None) -> Photo:
         if photo_id not in self.names:
             raise web.HTTPNotFound(
@@ -302,6 +306,7 @@ async def serving(fake: Fake) -> AsyncIterator[Fake]:
             web.get("/status/{id}", fake.status),
             web.get("/photos/{id}/{name}", fake.rendition),
             web.post("/photos/{id}/reprocess", fake.reprocess),
+            web.patch("/photos/{id}/upload", fake.correct_upload),
         ]
     )
     async with TestServer(app) as server:
