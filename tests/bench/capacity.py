@@ -1,7 +1,9 @@
-"""Compute the table of docs/operations/capacity.md from the inputs on that page.
+"""Compute the table of docs/operations/capacity.md from its inputs.
 
-Without arguments, this copies the measurements from results.json into the page, computes the table
-again, and adjusts the queue lengths of the autoscaler. With ``--uploads``, it only prints a plan.
+That page has the assumptions and the sizes, and docs/internals/performance.md has the times.
+Without arguments, this copies the measurements from results.json into both pages, computes the
+table again, and adjusts the queue lengths of the autoscaler. With ``--uploads``, it only prints a
+plan.
 """
 
 import argparse
@@ -14,6 +16,7 @@ from typing import Any, Final
 
 ROOT: Final = Path(__file__).parents[2]
 PAGE: Final = ROOT / "docs" / "operations" / "capacity.md"
+TIMES_PAGE: Final = ROOT / "docs" / "internals" / "performance.md"
 RESULTS: Final = ROOT / "tests" / "bench" / "results.json"
 AUTOSCALING: Final = ROOT / "deploy" / "components" / "autoscaling" / "stages.yaml"
 
@@ -42,17 +45,24 @@ TARGET_WAIT_S: Final = 10.0
 WITH_VNNI: Final = "with VNNI"
 WITHOUT_VNNI: Final = "without VNNI"
 DETECT_FACTORS: Final = {WITH_VNNI: 1, WITHOUT_VNNI: 2}
-"""The relative CPU time of ``detect`` on each kind of processor; the page gives the method."""
-API_LIMITS: Final = {"Compose": (512, 1), "Kubernetes manifests": (1024, 2)}
+"""The relative CPU time of ``detect`` on each kind of processor; TIMES_PAGE has the method."""
+API_LIMITS: Final = {"Compose with separate stages": (512, 1), "Kubernetes manifests": (1024, 2)}
 """The memory limit of ``api`` in MiB, and the processes that share it."""
 LISTENERS_SHARE: Final = 0.8  # of that limit; uploads, pictures and sockets need the rest
 
 Figures = dict[str, float]
+Pages = dict[Path, str]
 
 
-def inputs(page: str) -> Figures:
+def read_pages() -> Pages:
+    """Return the text of the pages that have the plan and its inputs."""
+    return {path: path.read_text(encoding="utf-8") for path in (TIMES_PAGE, PAGE)}
+
+
+def inputs(pages: Pages) -> Figures:
     """Return the rows of the tables with a single value."""
-    rows = re.findall(r"^\| ([^|]+) \| ([\d.,]+)[^|]* \|$", page, flags=re.MULTILINE)
+    text = "".join(pages.values())
+    rows = re.findall(r"^\| ([^|]+) \| ([\d.,]+)[^|]* \|$", text, flags=re.MULTILINE)
     return {name: float(value.replace(",", "")) for name, value in rows}
 
 
@@ -187,21 +197,20 @@ def plan(given: Figures, uploads_per_day: float) -> dict[str, str]:
     return {name: " / ".join(dict.fromkeys(shown(k[name]) for k in kinds)) for name in kinds[0]}
 
 
-def updated(page: str, times: Mapping[str, str]) -> str:
-    """Return *page* with these *times*, and with the table that follows from them."""
+def updated(pages: Pages, times: Mapping[str, str]) -> Pages:
+    """Return *pages* with these *times*, and with the table that follows from them."""
     for name, cell in times.items():
-        page = _with_row(page, name, cell)
-    columns = [plan(inputs(page), uploads) for uploads in COLUMNS]
+        pages = _with_row(pages, name, cell)
+    columns = [plan(inputs(pages), uploads) for uploads in COLUMNS]
     for name in columns[0]:
-        page = _with_row(page, name, " | ".join(column[name] for column in columns))
-    return page
+        pages = _with_row(pages, name, " | ".join(column[name] for column in columns))
+    return pages
 
 
-def _with_row(page: str, name: str, cells: str) -> str:
-    row = rf"^\| {re.escape(name)} \|.*$"
-    page, rows = re.subn(row, f"| {name} | {cells} |", page, flags=re.MULTILINE)
-    assert rows == 1, name
-    return page
+def _with_row(pages: Pages, name: str, cells: str) -> Pages:
+    row = re.compile(rf"^\| {re.escape(name)} \|.*$", flags=re.MULTILINE)
+    assert len(row.findall("".join(pages.values()))) == 1, name
+    return {path: row.sub(f"| {name} | {cells} |", text) for path, text in pages.items()}
 
 
 def with_queue_lengths(manifest: str, given: Figures) -> str:
@@ -217,7 +226,7 @@ def with_queue_lengths(manifest: str, given: Figures) -> str:
 
 
 def main() -> None:
-    """Update the page, or print a plan."""
+    """Update the pages, or print a plan."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--uploads", type=float, help="photos a day")
     parser.add_argument(
@@ -225,16 +234,18 @@ def main() -> None:
     )
     parser.add_argument("--hit-rate", type=float, help="the percentage that caches serve")
     parser.add_argument("--sizes", type=float, help="on-demand sizes that are made of each photo")
-    arguments, page = parser.parse_args(), PAGE.read_text(encoding="utf-8")
+    arguments = parser.parse_args()
+    pages = read_pages()
     if not arguments.uploads:
         if any(each is not None for each in (arguments.views, arguments.hit_rate, arguments.sizes)):
             parser.error("a plan needs --uploads")
-        page = updated(page, measured(json.loads(RESULTS.read_bytes())))
-        PAGE.write_text(page, encoding="utf-8")
-        manifest = with_queue_lengths(AUTOSCALING.read_text(encoding="utf-8"), inputs(page))
+        pages = updated(pages, measured(json.loads(RESULTS.read_bytes())))
+        for path, text in pages.items():
+            path.write_text(text, encoding="utf-8")
+        manifest = with_queue_lengths(AUTOSCALING.read_text(encoding="utf-8"), inputs(pages))
         AUTOSCALING.write_text(manifest, encoding="utf-8")
         return
-    given = inputs(page)
+    given = inputs(pages)
     if arguments.views is not None:
         given["Picture requests per upload"] = arguments.views / arguments.uploads
     if arguments.hit_rate is not None:

@@ -18,14 +18,15 @@ from photo_pipeline.storage.mongo.queries.horizon import MAX_CANDIDATES
 from support.deployment.manifests import PRODUCTION, named, of_kind, roles
 from support.paths import ROOT
 
-TEXT: Final = capacity.PAGE.read_text()
+PAGES: Final = capacity.read_pages()
+TEXT: Final = PAGES[capacity.PAGE]
 PROSE: Final = " ".join(TEXT.split())
-GIVEN: Final = capacity.on_processor(capacity.inputs(TEXT), capacity.WITHOUT_VNNI)
+GIVEN: Final = capacity.on_processor(capacity.inputs(PAGES), capacity.WITHOUT_VNNI)
 
 
 def test_table_follows_from_the_inputs() -> None:
     measured = capacity.measured(json.loads(capacity.RESULTS.read_bytes()))
-    assert capacity.updated(TEXT, measured) == TEXT, "run python tests/bench/capacity.py"
+    assert capacity.updated(PAGES, measured) == PAGES, "run python tests/bench/capacity.py"
     assert f"| Uploads a day | {' | '.join(f'{n:,}' for n in capacity.COLUMNS)} |" in TEXT
 
 
@@ -39,9 +40,10 @@ def test_other_kind_of_processor_is_estimated(vnni: bool, cells: list[str]) -> N
     for name in ("detect: and its models", "detect: and its models, HDR"):
         results["stages"]["M"]["cpu_ms"][name] = 300
     results["messages"]["ways"]["ours, separate"]["cpu_ms"] = 0
-    page = capacity.updated(TEXT, capacity.measured(results))
-    assert re.findall(r"\| `detect` per photo, with\w* VNNI \| (.*) \|", page) == cells
-    assert f" | {'25 / 50' if vnni else '13 / 25'} |\n| `api` processes" in page
+    pages = capacity.updated(PAGES, capacity.measured(results))
+    times = pages[capacity.TIMES_PAGE]
+    assert re.findall(r"\| `detect` per photo, with\w* VNNI \| (.*) \|", times) == cells
+    assert f" | {'25 / 50' if vnni else '13 / 25'} |\n| `api` processes" in pages[capacity.PAGE]
 
 
 def test_stage_times_include_the_share_of_hdr_photos(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -126,7 +128,7 @@ def test_queue_length_per_replica_is_ten_seconds_of_work(stage: str) -> None:
 
 def test_listeners_are_planned_for_the_deployed_limits() -> None:
     compose = (ROOT / "compose.yml").read_text()
-    compose_mib, compose_processes = capacity.API_LIMITS["Compose"]
+    compose_mib, compose_processes = capacity.API_LIMITS["Compose with separate stages"]
     assert f"${{API_MEMORY:-{compose_mib}m}}" in compose
     assert f"${{PHOTO_API_PROCESSES:-{compose_processes}}}" in compose
     api = roles("base")["api"].main

@@ -170,8 +170,8 @@ def test_single_node_needs_no_crds() -> None:
 
 
 def test_single_node_can_update_on_the_stated_machine() -> None:
-    pattern = r"(\d+) cores\D+(\d+) GiB\D+(\d+) GiB"
-    cores, memory_gib, disk_gib = map(int, re.findall(pattern, page("operations/kubernetes"))[0])
+    pattern = r"`single-node` needs (\d+) cores\D+(\d+) GiB\D+(\d+) GiB"
+    cores, memory_gib, disk_gib = map(int, re.findall(pattern, page("operations/capacity"))[0])
     running = [w for w in workloads(SINGLE_NODE) if w.manifest["spec"]["replicas"]]
     additional = [*roles(SINGLE_NODE).values(), commands(SINGLE_NODE)]
 

@@ -22,5 +22,5 @@ def test_troubleshooting_quotes_real_messages() -> None:
     messages = re.findall(r"^### `(.*)`$", text, flags=re.MULTILINE)
     assert len(messages) > 5
     for message in messages:
-        for part in re.split(VALUES, message.removeprefix("the text model")):
+        for part in re.split(VALUES, message):
             assert part.strip() in source, message
