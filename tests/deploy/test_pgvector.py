@@ -108,4 +108,4 @@ def test_both_run_the_same_server_as_the_manual_says() -> None:
     assert service["image"] == f"docker.io/{container['image']}"
     assert service["command"] == container["args"]
     ((pgvector, postgresql),) = re.findall(r":([\d.]+)-pg(\d+)-", container["image"])
-    assert f"PostgreSQL {postgresql} with pgvector {pgvector}" in page("operations/containers")
+    assert f"| {postgresql}, with pgvector {pgvector} |" in page("start/install")

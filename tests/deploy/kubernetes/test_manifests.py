@@ -32,7 +32,7 @@ from support.deployment.manifests import (
     workloads,
 )
 from support.deployment.schemas import LATEST, check_core, faults
-from support.manual import blocks, page
+from support.manual import blocks, page, section
 from support.paths import ROOT
 
 KUBERNETES: Final = ("1.33", LATEST)
@@ -248,7 +248,8 @@ def test_all_manifests_name_the_same_servers() -> None:
     series, _, patch = mongodb["version"].rpartition(".")
     assert f"mongo:{series}" in images
     assert int(patch) >= 17, "before 8.0.17, anybody who reaches the port can read its memory"
-    text = (ROOT / "docs/operations/containers.md").read_text()
+    table = section(page("start/install"), "Server versions")
+    deployed = dict(re.findall(r"(?m)^\| (\w+) \|[^|]*\|[^|]*\| ([^|]*) \|", table))
     for image in images:
         name, version = re.match(r"(\w+):([\d.]+)", image).groups()
-        assert f"{ {'rabbitmq': 'RabbitMQ', 'mongo': 'MongoDB'}[name] } {version}" in text
+        assert version in deployed[{"rabbitmq": "RabbitMQ", "mongo": "MongoDB"}[name]]
