@@ -2,6 +2,7 @@
 
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from types import MappingProxyType
 
 from PIL import Image
 
@@ -13,7 +14,6 @@ from photo_pipeline.imaging.checks.fidelity import WHITE, Made, Reference, compa
 from photo_pipeline.imaging.checks.padding import crop_padding
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.decode.colour import Gamut
-from photo_pipeline.imaging.encode import NO_FIELDS, Fields
 from photo_pipeline.imaging.gain_map.container import split
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, read_metadata
 
@@ -37,7 +37,7 @@ def make_receipt(
     image: Image.Image,
     source: bytes,
     *,
-    fields: Fields = NO_FIELDS,
+    fields: Mapping[str, str] = MappingProxyType({}),
     background: str = WHITE,
 ) -> Receipt:
     """Check that the encoded picture *data* shows *image*, and has no metadata but *fields*.
