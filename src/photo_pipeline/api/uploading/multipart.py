@@ -70,6 +70,9 @@ class MultipartReader:
             raise InvalidRequestError("nested multipart is not supported")
         disposition = headers.get(b"content-disposition", b"")
         _, parameters = parse_options_header(disposition)
+        if b"name" not in parameters and b"name*=" not in disposition:
+            # Such a part cannot be ignored, because it may be a damaged ``private``.
+            raise InvalidRequestError("malformed multipart body: a part has no name")
         name = parameters.get(b"name", b"").decode(errors="surrogateescape")
         filename = parameters.get(b"filename", b"").decode(errors="surrogateescape")
         decoded_name = extended_file_name(disposition) or decode_file_name(filename)

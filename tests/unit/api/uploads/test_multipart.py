@@ -183,6 +183,7 @@ async def test_a_form_of_another_library_is_read() -> None:
         b"--bound\r\nX: folded\r\n line\r\n" + HEAD + LIMIT + b"--",
         b"--bound\n" + HEAD + LIMIT + b"--",
         b"preamble--bound--",
+        b'--bound\r\nContent-Disposition: form-data"; name="private"\r\n\r\ntrue\r\n--bound--',
     ],
     ids=lambda body: repr(body[:40]),
 )
