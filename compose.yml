@@ -8,7 +8,7 @@
 #   http://localhost:15672        RabbitMQ's management
 #
 # Both are published on 127.0.0.1. Docker before 28.3.3 may let the local network reach them all the
-# same, so make-env then gives the API a key: docs/operations/containers.md#api-keys.
+# same, so make-env then gives the API a key: docs/operations/containers.md#plain-compose.
 #
 # To let others call the API, first give it keys and then a bind address in .env. docs/reference/access.md shows how
 # to make a key:

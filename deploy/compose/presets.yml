@@ -1,4 +1,4 @@
-# Adds your own presets to compose.yml: docs/operations/containers.md#presets.
+# Adds your own presets to compose.yml: docs/operations/containers.md#plain-compose.
 # It does not combine with site.yml, whose presets it would replace.
 
 services:

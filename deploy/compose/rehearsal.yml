@@ -1,4 +1,4 @@
-# The Compose project of `./photo-pipeline rehearse`: docs/start/going-live.md#rehearse-the-restore.
+# The Compose project of `./photo-pipeline rehearse`: docs/operations/restore.md#rehearse-a-restore.
 # It has its own volumes and MongoDB, and runs no role. It reads none of the site's files, so it has neither the URLs
 # nor the keys of the site's bucket, CDN and webhooks. Standard input brings backup.env.
 

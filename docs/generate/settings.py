@@ -12,7 +12,7 @@ from photo_pipeline.runtime.settings.sections import Section
 _HEADER = ("Variable", "Default", "Description")
 _INTRODUCTION = """\
 Write each setting as a line of your site's settings file, such as `PHOTO_TRASH_S=30d`, and
-[apply it](../start/guide-setup.md#apply-a-setting). A site in Docker also has
+[apply it](../start/quickstart.md#apply-a-setting). A site in Docker also has
 [variables for its containers](#variables-of-a-site-in-docker).
 
 Settings are environment variables, which each process reads once at startup. A process reports all

@@ -37,11 +37,6 @@ def first_cells(text: str, heading: str) -> list[str]:
     return [name for row in rows for name in re.findall(r"`([^`]+)`", row.split(" | ")[0])]
 
 
-def former_anchors(text: str) -> set[str]:
-    """The anchors of sections that have moved. Each stands beside a link to the new place."""
-    return set(re.findall(r'<a id="([^"]+)"></a>', text))
-
-
 def anchors(text: str) -> set[str]:
     """The anchors that GitHub gives to the headings of a page."""
     headings = re.findall(r"^#+ (.*)$", prose(text), flags=re.MULTILINE)

@@ -48,5 +48,5 @@ def rival_warning(snapshot: str) -> Finding:
     return warning(
         f"an earlier server of this site has kept running, and has made snapshot {snapshot}",
         "shut down the server that is not the live site, and run photo-pipeline backup "
-        "--take-over on the other: docs/operations/backup.md#two-servers",
+        "--take-over on the other: docs/operations/restore.md#two-servers",
     )

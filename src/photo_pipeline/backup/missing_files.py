@@ -62,7 +62,7 @@ async def restore_missing_files(settings: Settings, *, dry_run: bool = False) ->
         if not snapshots:
             raise BackupError(
                 "no snapshot has this site's photos, so nothing was changed; to use your own copy, "
-                "see docs/operations/backup-tools.md#restore"
+                "see docs/operations/restore.md#restore-with-other-tools"
             )
         stores = mongo_stores(database)
         show("looking for missing and damaged originals")

@@ -29,7 +29,7 @@ POLL_INTERVAL_S: Final = 1.0
 
 _REHEARSAL: Final = (
     "Nothing was changed. To test the backup, set PHOTO_STORAGE_URL to an empty storage, or to a "
-    "copy if the snapshot has no photos: see docs/operations/backup.md#rehearse-a-restore. "
+    "copy if the snapshot has no photos: see docs/operations/restore.md#rehearse-a-restore. "
     "To replace that site, stop all its roles"
 )
 

@@ -4,18 +4,14 @@ import re
 
 import pytest
 
-from support.manual import ALL, PAGES, anchors, former_anchors, page, prose
+from support.manual import ALL, PAGES, anchors, page, prose
 from support.paths import ROOT
-
-
-def has_anchor(text: str, anchor: str) -> bool:
-    return anchor in anchors(text) | former_anchors(text)
 
 
 def target_exists(name: str, target: str) -> bool:
     path, _, anchor = target.partition("#")
     found = (ROOT / name).parent / path if path else ROOT / name
-    return found.exists() and (not anchor or has_anchor(found.read_text(), anchor))
+    return found.exists() and (not anchor or anchor in anchors(found.read_text()))
 
 
 @pytest.mark.parametrize("name", sorted(PAGES))
@@ -49,6 +45,6 @@ def test_pages_named_outside_the_manual_exist() -> None:
     broken = [
         f"{source}: {name}#{anchor}"
         for source, name, anchor in sorted(named)
-        if name not in PAGES or (anchor and not has_anchor(PAGES[name], anchor))
+        if name not in PAGES or (anchor and anchor not in anchors(PAGES[name]))
     ]
     assert not broken, "\n".join(broken)

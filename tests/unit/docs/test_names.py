@@ -37,7 +37,7 @@ def test_named_endpoints_exist() -> None:
 
 
 def test_named_events_exist() -> None:
-    fields = {"photo.revision", "photo.public", "photo.moderation"}
+    fields = {"photo.revision", "photo.public", "photo.moderation", "photo.py"}
     assert set(re.findall(r"`(photo\.\w+)`", ALL)) - fields <= set(map(str, EventType))
 
 
