@@ -1,7 +1,6 @@
 """Today's manifests over an installation of the last release that listed its volumes."""
 
 import os
-import re
 from dataclasses import replace
 from pathlib import Path
 
@@ -44,7 +43,7 @@ async def test_upgrade_and_removal_lose_nothing(tmp_path: Path) -> None:
             return {each["metadata"]["uid"] for each in cluster.get("pvc,secrets")}
 
         before = data()
-        (protect,) = blocks("sh", section(page("operations/upgrade-older"), "Kubernetes"))
+        *_, protect = blocks("sh", section(page("operations/upgrade"), "Steps for older releases"))
         cluster.run(cluster.localize(protect))
         cluster.check_out()
         cluster.run(cluster.commands("Upgrade", 1).replace("my-photos", TRIAL))
@@ -52,10 +51,8 @@ async def test_upgrade_and_removal_lose_nothing(tmp_path: Path) -> None:
         async with cluster.api(key) as http:
             await assert_whole(http, [photo_id, await upload(http, "rocket-adobe-rgb.jpg")])
             await assert_found(http, "a cup of coffee", photo_id)
-        (give_key,) = re.findall(
-            r"`(kubectl .* patch secret .*)`", page("operations/upgrade-older")
-        )
-        cluster.run(cluster.localize(give_key).replace("KEY", key))
+        # This cluster has adopted no folder, so deploy/run-job lacks a key.
+        cluster.kubectl(f"patch secret photo-api-keys --patch 'stringData: {{admin: {key}}}'")
         cluster.run_job("dead list")
         cluster.run_job("verify")
         cluster.run(cluster.commands("Remove").replace("my-photos", TRIAL))

@@ -1,5 +1,6 @@
 """Follow the manual's Kubernetes commands on a real API server: upgrades, changes and backups."""
 
+import base64
 import json
 import shutil
 from collections.abc import AsyncIterator
@@ -10,6 +11,8 @@ from uuid import uuid4
 import pytest
 import yaml
 
+from photo_pipeline.api.access.api_keys.keys import digest_of, parse_keys
+from photo_pipeline.site.init import init_site
 from released.pin import unpack
 from released.releases import has_commit, latest_first, since
 from support.deployment.installation import TRIAL, Installation
@@ -21,7 +24,10 @@ from support.waiting import until
 VERSION_0_3 = "4f10142"
 VERSION_0_4 = "91d38d4"
 VERSION_0_5 = "a18915e"
-(PROTECT,) = blocks("sh", section(page("operations/upgrade-older"), "Kubernetes"))
+VERSION_0_10 = "50d6067"
+KEEP_SETTINGS, APPLY_FOLDER, PROTECT = blocks(
+    "sh", section(page("operations/upgrade"), "Steps for older releases")
+)
 DATA = {"Namespace", "photos", "archive"}
 COPIES = ("namespace.yaml", "volumes.yaml")
 PRUNE = "deploy/prune my-photos"
@@ -103,6 +109,11 @@ def _objects(cluster: Installation, kinds: str) -> set[str]:
     }
 
 
+def _secret(cluster: Installation, name: str) -> dict[str, str]:
+    (secret,) = cluster.get(f"secret {name}")
+    return {entry: base64.b64decode(value).decode() for entry, value in secret["data"].items()}
+
+
 def _data(cluster: Installation) -> dict[str, str]:
     """Return the uids of the namespace and the claims, unless they are being deleted."""
     (namespace,) = cluster.get(f"namespace {cluster.namespace}")
@@ -175,6 +186,33 @@ def test_copies_can_leave_the_overlay(cluster: Installation) -> None:
     _write_overlay(cluster, namespace=cluster.namespace)
     _upgrade(cluster)
     assert _data(cluster) == before
+
+
+@pytest.mark.long
+def test_cluster_that_adopts_a_folder_keeps_its_key_and_presets(cluster: Installation) -> None:
+    _install(cluster, VERSION_0_10)
+    before = _data(cluster)
+    old_key = cluster.api_key()
+    presets = "[shop]\nwatermark = false\n"
+    (cluster.folder / "my-photos/presets").mkdir()
+    (cluster.folder / "my-photos/presets/presets.toml").write_text(presets)
+
+    cluster.check_out()
+    site = cluster.folder / "my-photos/site"
+    init_site(site, url="https://photos.example.org", origins=(), repository=None, as_json=True)
+    cluster.run(cluster.localize(KEEP_SETTINGS))
+    components = ["../deploy/components/site", "../deploy/components/backup"]
+    _write_overlay(cluster, namespace=cluster.namespace, components=components)
+    cluster.run(cluster.localize(APPLY_FOLDER))
+    _upgrade(cluster)
+
+    digests = {key.digest for key in parse_keys(_secret(cluster, "photo-api-keys")["keys"])}
+    assert {digest_of(old_key), digest_of(cluster.api_key())} <= digests
+    files = _secret(cluster, "photo-site")
+    assert files["presets.toml"] == presets
+    assert "PHOTO_SIGNING_SECRETS" not in files["settings.env"]
+    assert "PHOTO_OWNER_MAX_PER_DAY" not in files["settings.env"]
+    assert before.items() <= _data(cluster).items()
 
 
 def test_upgrade_first_stops_every_role_and_command(cluster: Installation) -> None:

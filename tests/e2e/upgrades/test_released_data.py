@@ -349,11 +349,8 @@ async def test_recover_reads_the_records_of_uploads_and_bans(
             assert new[field] == old[field], field
 
 
-def _script_after_rollback(version: str) -> str:
-    """Return the manual's commands for a site that has once rolled back to *version*."""
-    steps = manual.section(manual.page("operations/upgrade-older"), f"From {version}")
-    (script,) = manual.blocks("js", steps)
-    return script
+FORGET_CLAIMS, RETURN_PRESETS = manual.blocks("js", manual.page("operations/upgrade"))
+"""The manual's scripts for a site that has once rolled back to 0.6.0, and to 0.5.0."""
 
 
 @pytest.mark.parametrize("stored", [FOLDER / "466932f"], ids=["466932f"], indirect=True)
@@ -361,7 +358,7 @@ async def test_script_gives_photos_their_presets_back_after_a_rollback_to_0_5(
     stored: Stored, fleet: Fleet, database: Database
 ) -> None:
     await run_mongosh(database, Path(__file__).with_name("to_0_5_0.js").read_text())
-    await run_mongosh(database, _script_after_rollback("0.5.0"))
+    await run_mongosh(database, RETURN_PRESETS)
 
     api = await fleet.start_api("api", environment=stored.settings)
     await _ask(fleet, api, "POST", f"/photos/{stored.photos['hidden_in_trash']['id']}/restore")
@@ -379,7 +376,7 @@ async def test_script_gives_photos_their_presets_back_after_a_rollback_to_0_5(
 async def test_script_forgets_the_claims_after_a_rollback_to_0_6(
     stored: Stored, fleet: Fleet, database: Database
 ) -> None:
-    await run_mongosh(database, _script_after_rollback("0.6.0"))
+    await run_mongosh(database, FORGET_CLAIMS)
 
     api = await fleet.start_api("api", environment=stored.settings)
     body = {"action": "unhide", "photos": {"hidden_by_job": stored.responses["hide_job"]}}
