@@ -1,4 +1,4 @@
-# The image's name, for compose.yml, the Kubernetes manifests and the Makefile. You build this image yourself.
+# The image's name, for compose.yml, the Kubernetes manifests and the Makefile.
 # Keep the line's form: kustomization.yaml cuts the name out of it.
 services:
   image:
