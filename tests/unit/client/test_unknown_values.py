@@ -30,7 +30,7 @@ Location = tuple[str | int, ...]
 EXPORTED = {getattr(module, name) for module in (client, sdk) for name in module.__all__}
 MODELS = sorted(
     {each for each in EXPORTED if isinstance(each, type) and issubclass(each, BaseModel)}
-    - {sdk.Parameters, sdk.Encoding, sdk.Note}  # a stage's own input and output
+    - {sdk.Parameters, sdk.Encoding, sdk.Note, sdk.Receipt}  # a stage's own input and output
     - {Page}
     | {Page[PhotoSummary], StatusEvent},
     key=lambda model: model.__name__,
