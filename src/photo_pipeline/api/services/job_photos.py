@@ -12,7 +12,7 @@ from photo_pipeline.api.services.search.photo_choice import (
     choose_photos,
     choose_trashed,
     choose_with_trash,
-    refuse_negated_words,
+    refuse_negations,
     sole_job_in,
 )
 from photo_pipeline.domain.rules.runs.confirmation import UNDO_TERMS
@@ -39,7 +39,7 @@ async def photos_of_job(
     action: JobAction, terms: Terms, confirmation: Confirmation, services: Services, now: datetime
 ) -> JobPhotos:
     """Return the photos that *terms* select for *action*, or raise InvalidRequestError."""
-    refuse_negated_words(terms, services)
+    refuse_negations(terms, services)
     undone = await _job_to_undo(action, terms, services)
     if undone is None:
         return await _matching_photos(action, terms, confirmation, services, now)

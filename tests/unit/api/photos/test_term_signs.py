@@ -13,7 +13,7 @@ from support.pipeline import World, make_photo
 
 pytestmark = pytest.mark.mongodb
 
-UNKNOWN_PRESETS = [
+NEGATED_PRESETS = [
     *({"preset": sign + "default"} for sign in ("-", "!", "!=", "<>", "\u2013", "\uff01")),
     {"preset": "^default"},
     {"preset": "~default"},
@@ -66,16 +66,10 @@ async def start(client: Client, action: str, terms: dict[str, Any]) -> tuple[int
 
 
 async def test_negation_or_comparison_is_refused(client: Client) -> None:
-    for terms in REFUSED + NEGATED_WORDS:
+    for terms in REFUSED + NEGATED_WORDS + NEGATED_PRESETS:
         status, _ = await start(client, "delete", terms)
         assert status == 400, terms
     assert (await (await client.get("/jobs")).json())["items"] == []
-
-
-async def test_preset_with_a_sign_selects_no_photo(client: Client) -> None:
-    for terms in UNKNOWN_PRESETS:
-        status, job = await start(client, "delete", terms)
-        assert (status, job["total"]) == (202, 0), terms
 
 
 async def test_every_action_refuses_a_negation(client: Client) -> None:
