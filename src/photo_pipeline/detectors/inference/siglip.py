@@ -124,7 +124,8 @@ def _centres(rankings: Sequence[NDArray[Any]], partners: Sequence[NDArray[Any]])
         merged, kept = np.split(ranking, [MERGED_TOKENS])
         np.add.at(odd, partner[merged, 0], even[merged])
         sums = np.concatenate([even[kept], odd])
-    return sums[:, :2] / sums[:, 2:]
+    centres: Array = sums[:, :2] / sums[:, 2:]
+    return centres
 
 
 def text_vector(text: str) -> Array:
