@@ -75,7 +75,7 @@ class TestConfigured:
     @pytest.mark.asyncio
     async def test_async_and_isolated(self, photo_pipeline, receiver):
         client = Client(**SEEN)
-        assert (await client.search()).items == photo_pipeline.pipeline.webhooks == []
+        assert (await client.search()).items == photo_pipeline.webhooks == []
         assert (await client.call("GET", "presets"))["max_upload_bytes"] == 900_000
         with pytest.raises(RefusedError, match="upload"):
             await Client(photo_pipeline.url, photo_pipeline.keys["reader"]).upload(b"x")
