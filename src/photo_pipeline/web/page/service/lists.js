@@ -111,7 +111,7 @@ export class List {
 
   /** Whether the search is known not to find a photo. */
   excludes(photo) {
-    return this.#membership.excludes(photo);
+    return this.#membership.hasLeft(photo);
   }
 
   /** Whether the list is loaded as far as this photo. Before the first page, any photo may be among the newest. */

@@ -33,6 +33,11 @@ export class Membership {
     return this.isChecked(photo) && !this.#results.get(photo).isMatch;
   }
 
+  /** Whether a photo has left the search. After a change, its earlier result stands here too. */
+  hasLeft(photo) {
+    return this.excludes(photo) || (!this.#isLocal && this.#results.get(photo)?.isMatch === false);
+  }
+
   /** Whether the service has judged a photo since its last change. */
   isChecked(photo) {
     return this.#results.get(photo)?.revision >= photo.revision;
