@@ -308,7 +308,7 @@ async def test_dock_follows_a_hold_and_spares_the_focus(site: Site, page: Page) 
         await page.get_by_role("button", name="Upload", exact=True).click()
     async with page.expect_response("**/upload/") as upload:
         await (await chooser.value).set_files(SAMPLES / "cat-small.jpg")
-    photo_id = (await (await upload.value).json())["id"]
+    photo_id = (await upload.value).headers["location"].rpartition("/")[2]
     dock = page.locator(".dock")
     await expect(dock).to_contain_text("1 photo ready")
 

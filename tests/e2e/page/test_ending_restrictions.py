@@ -85,8 +85,10 @@ async def test_actions_for_all_photos_respect_a_ban_and_warn_of_signed_photos(sp
         await expect(page.get_by_role("dialog")).to_contain_text("publishes photos that their")
         async with page.expect_response(re.compile(r"/jobs/\d+$")) as confirmation:
             await page.get_by_role("dialog").get_by_role("button", name="Reprocess").click()
-        job = await (await confirmation.value).json()
-        assert (job["state"], job["to"]) == ("running", "default")
+        # Chromium may not keep a body that the page has read as a stream.
+        job = await key.json((await confirmation.value).url.removeprefix(api.url))
+        assert job["state"] in ("running", "done")
+        assert job["to"] == "default"
 
         await page.goto(f"{api.url}/#/photos/{banned['id']}")
         await page.get_by_role("button", name="Publish").click()
