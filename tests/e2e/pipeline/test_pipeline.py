@@ -168,8 +168,8 @@ async def test_adding_a_stage_is_one_file_and_one_line(
     source = tmp_path / "src"
     package = source / "photo_pipeline"
     await asyncio.to_thread(_copy_package, package)
-    (package / "stages" / "tiny.py").write_text(TINY_STAGE)
-    registry = package / "domain" / "pipeline.py"
+    (package / "pipeline" / "stages" / "tiny.py").write_text(TINY_STAGE)
+    registry = package / "domain" / "values" / "pipeline.py"
     registry.write_text(
         registry.read_text().replace('    "detect",\n', '    "detect",\n    "tiny",\n')
     )
