@@ -241,7 +241,7 @@ async def test_direct_upload_sorts_by_upload_time(photos: Photos) -> None:
     expected = [late[2].id, second.id, late[1].id, late[0].id, first.id]
     assert await _page(photos) == expected
     for limit in (1, 2, 3, 4):
-        for cursor in ("place", "id"):  # earlier releases gave ids out as cursors
+        for cursor in ("sort_key", "id"):  # a client may have stored an id as its cursor
             joined: list[Photo] = []
             before = None
             while page := await photos.page(Selection(statuses=NOT_DELETED, before=before), limit):
