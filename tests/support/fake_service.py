@@ -261,6 +261,10 @@ class Fake:
         """Respond as for texts that the photo has already."""
         return web.json_response({"changed": [], "kept": []})
 
+    async def edit(self, request: web.Request) -> web.Response:
+        """Respond with the photo, and keep no change."""
+        return await self.status(request)
+
     def photo(self, photo_id: str, revision: int | None = None) -> Photo:
         if photo_id not in self.names:
             raise web.HTTPNotFound(
@@ -306,6 +310,7 @@ async def serving(fake: Fake) -> AsyncIterator[Fake]:
             web.get("/status/{id}", fake.status),
             web.get("/photos/{id}/{name}", fake.rendition),
             web.post("/photos/{id}/reprocess", fake.reprocess),
+            web.patch("/photos/{id}", fake.edit),
             web.patch("/photos/{id}/upload", fake.correct_upload),
         ]
     )
