@@ -263,7 +263,8 @@ class Fake:
 
     async def edit(self, request: web.Request) -> web.Response:
         """Respond with the photo, and keep no change."""
-        return await self.status(request)
+        photo = self.photo(request.match_info["id"])
+        return web.Response(text=status_document(photo, self.public_url).model_dump_json())
 
     def photo(self, photo_id: str, revision: int | None = None) -> Photo:
         if photo_id not in self.names:
