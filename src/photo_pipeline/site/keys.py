@@ -3,9 +3,9 @@
 from pathlib import Path
 from typing import Final
 
+from photo_pipeline import clock
 from photo_pipeline.api.access.api_keys.keys import digest_of, key_line, make_key, parse_keys
 from photo_pipeline.api.access.caller import Scope
-from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import reading_setting
 from photo_pipeline.runtime.text.user_input import read_text
 from photo_pipeline.site.clone import KEYS, DotEnv
@@ -30,7 +30,7 @@ def ensure_console_key(env: DotEnv) -> None:
 
 def write_cluster_key(folder: Path) -> None:
     """Give the site in *folder* a new key for ``deploy/run-job``, and revoke the former one."""
-    name = f"console-{utc_now().timestamp():.0f}"  # a new name also ends the former key's tokens
+    name = f"console-{clock.unix_time():.0f}"  # a new name also ends the former key's tokens
     key = _replace_console_key(folder / KEYS.name, name, _CLUSTER_COMMENT)
     replace_file(folder / _CLUSTER_KEY_FILE, f"{key}\n")
 
