@@ -10,6 +10,7 @@ from photo_pipeline.client import Client
 from support.owners import KEYS, OPERATOR
 from support.paths import SAMPLES
 from support.servers.processes import RoleProcess
+from support.waiting import until
 
 PRESETS = """\
 [default]
@@ -45,8 +46,9 @@ async def photo_view(
 
 async def copy_row(page: Page, index: int) -> tuple[str, bytes]:
     """Copy the URL of a rendition. Return it, and what a visitor gets there."""
+    await page.evaluate("navigator.clipboard.writeText('')")  # the click writes asynchronously
     await page.locator(".renditions li").nth(index).get_by_role("button").last.click()
-    url = await page.evaluate("navigator.clipboard.readText()")
+    url = await until(lambda: page.evaluate("navigator.clipboard.readText()"))
     async with aiohttp.ClientSession(raise_for_status=True) as visitor, visitor.get(url) as got:
         return url, await got.read()
 

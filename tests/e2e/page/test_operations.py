@@ -251,8 +251,9 @@ async def test_hourly_chart_is_the_same_in_every_browser(
 
 async def test_number_in_the_chart_stays_on_one_line_on_a_phone(page: Page) -> None:
     async with operations() as service:
+        now = utc_now()  # the same for all, or a full hour could fall between them
         for _ in range(13):
-            await service.add(finished_at=utc_now())
+            await service.add(created_at=now, finished_at=now)
         await page.set_viewport_size({"width": 390, "height": 800})
         await page.goto(f"{service.url}/#/operations")
         tower = page.locator(".tower[data-most='13']")
