@@ -28,11 +28,7 @@ async def page(browser: Browser) -> AsyncIterator[Page]:
     """
     viewport = {"width": 1280, "height": 800}
     async with await browser.new_context(viewport=viewport, reduced_motion="reduce") as context:
-        page = await context.new_page()
-        yield page
-        if not page.is_closed():
-            # The error of a route's handler that is still at work would fail the next test.
-            await page.unroute_all(behavior="ignoreErrors")
+        yield await context.new_page()
 
 
 @pytest.fixture

@@ -1,7 +1,9 @@
 """A real browser that records its errors and warnings."""
 
 import asyncio
+import inspect
 import json
+import logging
 import os
 import re
 import time
@@ -13,10 +15,10 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from aiohttp import web
-from playwright.async_api import Browser, Page, Route, async_playwright, expect
+from playwright.async_api import Browser, Error, Page, Route, async_playwright, expect
 
 from support.paths import ROOT
-from support.waiting import DEADLINE_S
+from support.waiting import DEADLINE_S, until
 
 AXE = ROOT / "node_modules" / "axe-core" / "axe.min.js"
 CHROMIUM = "/usr/lib/chromium/chromium-headless-shell"  # half the CPU time of a whole Chromium
@@ -132,6 +134,39 @@ async def sign_out(page: Page) -> None:
     await page.get_by_role("button", name="Sign out").click()
 
 
+@asynccontextmanager
+async def expect_stream(page: Page) -> AsyncIterator[None]:
+    """Wait until the web UI that the block loads has the first frame of its stream."""
+    live = asyncio.Event()
+    page.once("websocket", lambda socket: socket.once("framereceived", lambda _: live.set()))
+    yield
+    await until(live.is_set)
+
+
+async def intercept(
+    page: Page,
+    url: str | re.Pattern[str] | Callable[[str], bool],
+    handler: Callable[[Route], Awaitable[None] | None],
+) -> None:
+    """Let *handler* take the requests for *url*. Abort a request if Playwright fails in *handler*.
+
+    A handler may still be at work when its page reloads or closes, or when its server stops.
+    Playwright would raise the handler's error in its next call, which may be in the next test.
+    """
+
+    async def handle(route: Route) -> None:
+        try:
+            result = handler(route)
+            if inspect.isawaitable(result):
+                await result
+        except Error as error:
+            logging.getLogger(__name__).warning("Aborting %s: %s", route.request.url, error)
+            with suppress(Error):
+                await route.abort()
+
+    await page.route(url, handle)
+
+
 async def route_once(
     page: Page, url: str | re.Pattern[str], handler: Callable[[Route], Awaitable[None]]
 ) -> None:
@@ -149,7 +184,7 @@ async def route_once(
         is_used = True
         await handler(route)
 
-    await page.route(url, handle_first)
+    await intercept(page, url, handle_first)
 
 
 async def show_only(page: Page, path: str) -> None:
@@ -163,7 +198,7 @@ async def show_only(page: Page, path: str) -> None:
         shortened = document | {"paths": paths, "webhooks": {}, "components": components}
         await route.fulfill(response=response, json=shortened)
 
-    await page.route("**/openapi.json", shorten)
+    await intercept(page, "**/openapi.json", shorten)
 
 
 def _components_of(paths: dict[str, Any], components: dict[str, Any]) -> dict[str, Any]:

@@ -14,7 +14,7 @@ from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.server.routes import routes
 from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
 from photo_pipeline.runtime.urls.public_url import PublicUrl
-from support.browser import Seen, show_only
+from support.browser import Seen, intercept, show_only
 from support.fakes.stores import FakeSessions
 from support.servers.processes import Fleet
 
@@ -109,8 +109,10 @@ async def test_try_it_out_sends_an_upload(
 
 
 async def test_shows_a_picture_that_was_fetched(url: str, page: Page, seen: Seen) -> None:
-    await page.route(
-        "**/photos/*/original", lambda route: route.fulfill(body=PIXEL, content_type="image/png")
+    await intercept(
+        page,
+        "**/photos/*/original",
+        lambda route: route.fulfill(body=PIXEL, content_type="image/png"),
     )
     await show_only(page, "/photos/{id}/original")
     await page.goto(url + "/docs")

@@ -15,7 +15,7 @@ from playwright.async_api import Page, Route, expect
 
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.embedded.servers import EmbeddedServers
-from support.browser import route_once
+from support.browser import intercept, route_once
 from support.exports import takeout_json, write_files
 from support.guides import QUICKSTART, UNDERSTANDING, Reader, reading, reading_guides
 from support.manual import PAGES, blocks, page, section
@@ -282,7 +282,7 @@ async def test_uppy_xhr_options(newcomer: Reader, page: Page) -> None:
         responses.append(await response.json())
         await (route.abort() if len(responses) == 1 else route.fulfill(response=response))
 
-    await page.route("**/upload/", lose_first_response)
+    await intercept(page, "**/upload/", lose_first_response)
     photo_id = await page.evaluate("bytes => send(bytes)", list(CAT.read_bytes()))
     assert [each["id"] for each in responses] == [photo_id, photo_id]
     message = await page.evaluate("send([1, 2, 3])")

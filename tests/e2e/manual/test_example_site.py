@@ -16,7 +16,7 @@ from playwright.async_api import Browser, Page, Route, expect
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.embedded.launch import die_with_parent
 from photo_pipeline.embedded.ports import is_free
-from support.browser import watch
+from support.browser import intercept, watch
 from support.paths import ROOT, SAMPLES
 from support.servers.ports import own_ports
 from support.waiting import until
@@ -107,7 +107,7 @@ async def retry_renew_and_delete(page: Page, client: Client) -> None:
         attempts.append(route.request.headers["idempotency-key"])
         await (route.abort() if len(attempts) == 1 else route.continue_())
 
-    await page.route("**/upload/", lose_first_attempt)
+    await intercept(page, "**/upload/", lose_first_attempt)
     await page.evaluate("() => { const later = Date.now() + 31 * 60_000; Date.now = () => later }")
     async with page.expect_request("**/token"):
         await page.get_by_label("Add photos").set_input_files(SAMPLES / "cat-small.jpg")

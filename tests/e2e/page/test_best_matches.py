@@ -4,7 +4,7 @@ from pathlib import Path
 
 from playwright.async_api import Page, expect
 
-from support.browser import Seen, violations
+from support.browser import Seen, intercept, violations
 from support.codes import photo_with_code
 from support.gallery import gallery
 from support.paths import SAMPLES
@@ -70,7 +70,7 @@ async def test_only_exact_matches_without_the_search_role(page: Page, seen: Seen
 
 async def test_incomplete_search_says_that_matches_may_be_missing(page: Page) -> None:
     incomplete = {"items": [], "next_cursor": None, "incomplete": True}
-    await page.route(lambda url: "about=" in url, lambda route: route.fulfill(json=incomplete))
+    await intercept(page, lambda url: "about=" in url, lambda route: route.fulfill(json=incomplete))
     async with gallery(1) as served:
         await page.goto(f"{served.url}/#/photos?q=zebra")
         await expect(page.get_by_text("some matches may be missing")).to_be_visible()

@@ -9,6 +9,7 @@ from PIL import Image
 from playwright.async_api import Page, expect
 
 from support.backups import ROLES
+from support.browser import intercept
 from support.owners import OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, Space
@@ -77,7 +78,7 @@ async def test_all_photos_are_hidden_deleted_restored_and_removed(
         await key.json(f"/status/{photo['id']}?wait=60")
         await expect_count("status=done", count)
         await page.request.post(f"{api.url}/session", headers=key.headers)
-        await page.route("**/jobs", without_delay)
+        await intercept(page, "**/jobs", without_delay)
 
         await for_all("v")
         await choose("Make private")

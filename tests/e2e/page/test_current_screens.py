@@ -10,7 +10,7 @@ from uuid import uuid4
 import pytest
 from playwright.async_api import Page, Route, WebSocketRoute, expect
 
-from support.browser import sign_in, sign_out, violations
+from support.browser import expect_stream, intercept, sign_in, sign_out, violations
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.servers.processes import RoleProcess
@@ -65,7 +65,6 @@ async def site(shared_pipeline: RoleProcess, page: Page) -> AsyncIterator[Site]:
     async with http_session() as http:
         await page.request.post(f"{shared_pipeline.url}/session", data={"key": OPERATOR})
         yield Site(Caller(http, shared_pipeline.url, OPERATOR), uuid4().hex, page)
-        await page.unroute_all(behavior="ignoreErrors")
 
 
 async def test_repeated_search_finds_photos_that_were_tagged_since(site: Site, page: Page) -> None:
@@ -132,7 +131,7 @@ async def test_action_waits_until_changed_photos_are_checked(site: Site, page: P
         await pressed.wait()
         await route.continue_()
 
-    await page.route(re.compile(r"/photos\?.*&id="), respond_late)
+    await intercept(page, re.compile(r"/photos\?.*&id="), respond_late)
     await site.change(moved, creator="Bob", alt_text="By Bob")
     await expect(page.get_by_alt_text("By Bob")).to_be_visible()
     await page.get_by_role("button", name="Visibility").click()
@@ -150,7 +149,7 @@ async def test_counts_of_a_partly_loaded_search_follow_changes(site: Site, page:
         if "cursor=" not in url:  # the second page never arrives
             await route.continue_(url=url.replace("limit=200", "limit=2"))
 
-    await page.route(re.compile(r"/photos\?.*limit=200&partial"), load_only_two)
+    await intercept(page, re.compile(r"/photos\?.*limit=200&partial"), load_only_two)
     await site.search("creator=Ana")
     await page.get_by_role("checkbox", name="Select 3 photos").check()
     await expect(page.get_by_text("3 selected")).to_be_visible()
@@ -200,7 +199,8 @@ async def test_other_tab_forgets_the_former_user(site: Site, page: Page) -> None
     await page.get_by_role("link", name="secret.jpg").click()
     await expect(page.get_by_role("heading", name="secret.jpg")).to_be_visible()
     await sign_out(other_tab)
-    await expect(page.get_by_label("API key")).to_be_visible()
+    for tab in (page, other_tab):  # both reload
+        await expect(tab.get_by_label("API key")).to_be_visible()
     async with page.expect_event("load"):
         await sign_in(other_tab, second.url, second.secret)
     await site.open("photos")
@@ -210,7 +210,8 @@ async def test_other_tab_forgets_the_former_user(site: Site, page: Page) -> None
 async def test_tab_follows_a_session_that_an_application_has_begun(site: Site, page: Page) -> None:
     await site.upload("secret.jpg")
     visitor = await site.operator.token(uuid4().hex)
-    await site.open("photos")
+    async with expect_stream(page):  # only a later connection checks the user
+        await site.open("photos")
     await expect(page.locator(NAMES).first).to_have_text("secret.jpg")
     await page.request.post(f"{visitor.url}/session", data={"key": visitor.secret})
     await page.evaluate("dispatchEvent(new Event('online'))")  # the stream reconnects
@@ -274,7 +275,7 @@ async def test_review_shows_a_read_that_later_changes_overlap(site: Site, page: 
     reported, changed = await site.upload("reported.jpg", "changed.jpg")
     assert await site.operator.status(f"/photos/{reported}/reports", "POST", json={}) < 300
     reads: list[Route] = []
-    await page.route(re.compile(r"/review\?"), lambda route: reads.append(route))  # noqa: PLW0108
+    await intercept(page, re.compile(r"/review\?"), reads.append)
     await page.clock.install()
     async with page.expect_websocket() as opened:
         await site.open("review")

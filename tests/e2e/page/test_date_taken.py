@@ -6,7 +6,7 @@ from pathlib import Path
 from PIL import ExifTags, Image
 from playwright.async_api import Page, expect
 
-from support.browser import Seen, violations
+from support.browser import Seen, intercept, violations
 from support.gallery import gallery
 from support.servers.processes import Fleet
 
@@ -44,7 +44,7 @@ async def test_photos_are_grouped_by_local_day_with_undated_ones_last(
     await page.get_by_role("button", name="Edit texts").click()
     await expect(page.get_by_label("Date taken")).to_have_value("2019-07-14 00:30:00+13:00")
     reader = {"name": "reader", "scopes": ["read"]}
-    await page.route("**/session", lambda route: route.fulfill(json=reader))
+    await intercept(page, "**/session", lambda route: route.fulfill(json=reader))
     await page.goto(f"{api.url}/?reader#/photos?order=taken")
     await page.get_by_role("link", name="dawn.jpg").click()
     shown = ["<i>Dawn</i>", "Ada", "14 July 2019 at 00:30"]

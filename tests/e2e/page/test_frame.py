@@ -12,7 +12,7 @@ import pytest
 from PIL import Image
 from playwright.async_api import Browser, Page, Route, expect
 
-from support.browser import route_once
+from support.browser import intercept, route_once
 from support.page_service import PageService, page_service
 
 EXAMPLES = json.loads(files("photo_pipeline.api.contract").joinpath("examples.json").read_text())
@@ -43,9 +43,11 @@ async def _show_photos(page: Page) -> None:
     async def pictures(route: Route) -> None:
         await route.fulfill(body=_picture(), content_type="image/png")
 
-    await page.route("**/photos/*/*", pictures)
-    await page.route("**/photos?*", lambda route: route.fulfill(json=listed))
-    await page.route("**/status/*", lambda route: route.fulfill(json=_example("getStatus 200")))
+    await intercept(page, "**/photos/*/*", pictures)
+    await intercept(page, "**/photos?*", lambda route: route.fulfill(json=listed))
+    await intercept(
+        page, "**/status/*", lambda route: route.fulfill(json=_example("getStatus 200"))
+    )
 
 
 async def test_the_first_picture_needs_four_round_trips(service: PageService, page: Page) -> None:
@@ -63,7 +65,8 @@ async def test_the_first_picture_needs_four_round_trips(service: PageService, pa
             await barrier.wait()
             await route.fallback()
 
-    await page.route("**/*", respond_in_rounds)  # before the routes above, which respond afterwards
+    # This handler runs before those above, which respond afterwards.
+    await intercept(page, "**/*", respond_in_rounds)
     await page.goto(service.url)
     await expect(page.locator(".tile img").first).to_have_js_property("naturalWidth", 64)
 
@@ -106,7 +109,7 @@ async def test_single_keys_can_be_switched_off(service: PageService, page: Page)
 
 async def test_title_shows_the_number_of_failures(service: PageService, page: Page) -> None:
     counts = {"photos": None, "review": 0, "dead_letters": 9, "needs_operator": 7}
-    await page.route("**/counts", lambda route: route.fulfill(json=counts))
+    await intercept(page, "**/counts", lambda route: route.fulfill(json=counts))
     await page.goto(service.url)
     await expect(page).to_have_title("(7) Photos · Photo Pipeline")
 
@@ -145,7 +148,7 @@ async def test_outdated_web_ui_offers_a_reload(service: PageService, page: Page)
     await page.goto(service.url)
     await expect(page.get_by_role("button", name="Choose photos")).to_be_visible()
     newer = '<script type="module" src="page/0123456789abcdef/app.js"></script>'
-    await page.route(f"{service.url}/", lambda route: route.fulfill(body=newer))
+    await intercept(page, f"{service.url}/", lambda route: route.fulfill(body=newer))
     await service.cut()
     await page.get_by_role("button", name="Reload").wait_for()
     await expect(page.get_by_text("A new version is available.")).to_be_visible()
@@ -160,8 +163,8 @@ async def test_a_key_that_is_typed_during_the_start_is_kept(
         await typed.wait()
         await route.fulfill(json={"name": None, "scopes": []})
 
-    await page.route("**/session", respond_late)
-    await page.route("**/presets", lambda route: route.fulfill(status=401, json={}))
+    await intercept(page, "**/session", respond_late)
+    await intercept(page, "**/presets", lambda route: route.fulfill(status=401, json={}))
     await page.goto(service.url)
     await page.get_by_label("API key").fill("photo_key")
     async with page.expect_request("**/counts"):  # the last step of the start

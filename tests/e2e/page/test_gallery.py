@@ -12,7 +12,7 @@ from playwright.async_api import Page, Route, WebSocketRoute, expect
 from photo_pipeline.domain.photo import StageSlot
 from photo_pipeline.domain.values.pipeline import PIPELINE
 from photo_pipeline.domain.values.status import PhotoStatus, StageStatus
-from support.browser import DEADLINE_MS, Seen, drop
+from support.browser import DEADLINE_MS, Seen, drop, intercept
 from support.gallery import gallery
 from support.labelled_photos import ALT_TEXT, label
 from support.paths import SAMPLES
@@ -33,7 +33,7 @@ async def test_date_rail_jumps_to_any_day_and_keeps_newer_photos_above(
             await opened.wait()
             await route.continue_()
 
-        await page.route("**/days?*", respond_late)
+        await intercept(page, "**/days?*", respond_late)
         await page.goto(service.url)
         await expect(page.get_by_text("900 photos")).to_be_visible()
         tile = page.locator(".tile").first
@@ -78,7 +78,7 @@ async def test_many_waiting_photos_are_folded(page: Page, seen: Seen) -> None:
 
         streams: list[WebSocketRoute] = []
         await page.route_web_socket("**/ws?*", stream)
-        await page.route("**/counts", respond_late)
+        await intercept(page, "**/counts", respond_late)
         await page.goto(service.url)
         await expect(page.locator(".tile img").first).to_be_in_viewport()
         box = await page.locator(".tile").first.bounding_box()
@@ -213,7 +213,7 @@ async def test_tile_gets_its_picture_after_a_lost_connection(page: Page) -> None
         async def load_picture(route: Route) -> None:
             await (route.abort() if is_cut else route.continue_())
 
-        await page.route(re.compile(r"/photos/.*\?v="), load_picture)
+        await intercept(page, re.compile(r"/photos/.*\?v="), load_picture)
         await page.route_web_socket("**/ws*", lambda socket: sockets.append(socket))  # noqa: PLW0108
         async with page.expect_event("requestfailed"):
             await page.goto(service.url)

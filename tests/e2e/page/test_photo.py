@@ -15,7 +15,7 @@ from photo_pipeline.domain.rules.changes import photo_edited
 from photo_pipeline.domain.rules.runs.job import JobState
 from photo_pipeline.domain.values.status import StageStatus
 from photo_pipeline.domain.values.texts.camera import Camera
-from support.browser import pinch, swipe, violations, watch
+from support.browser import intercept, pinch, swipe, violations, watch
 from support.gallery import Gallery, gallery
 from support.pictures import save
 from support.waiting import until
@@ -36,7 +36,7 @@ async def open_photo(browser: Browser) -> AsyncIterator[Open]:
         contexts.append(context)
         page = await context.new_page()
         watched.append(watch(page))
-        await page.route("**/similar?*", lambda route: route.fulfill(json={"items": []}))
+        await intercept(page, "**/similar?*", lambda route: route.fulfill(json={"items": []}))
         await page.goto(f"{service.url}/#/photos/{service.ids[number]}")
         await _shows(page, number)
         return page
@@ -112,13 +112,13 @@ async def test_zoom_shows_the_original_unless_it_is_edited_or_sideways(open_phot
 
         # An original that the browser does not turn upright gives way to the largest rendition.
         sideways = save(Image.new("RGB", (20, 30)), "JPEG")
-        await page.route("**/original?*", lambda route: route.fulfill(body=sideways))
+        await intercept(page, "**/original?*", lambda route: route.fulfill(body=sideways))
         await page.reload()
         await expect(page.locator(".results")).to_be_visible()
         await page.get_by_role("button", name="Zoom in").click()
         await expect(image).to_have_attribute("src", re.compile("^http.*/160"))
 
-        await page.route("**/status/*", add_edit)
+        await intercept(page, "**/status/*", add_edit)
         await page.reload()
         await expect(page.locator(".results")).to_be_visible()
         urls: list[str] = []
@@ -290,11 +290,14 @@ async def test_texts_are_saved_and_survive_changes_of_the_photo(open_photo: Open
 
         await page.go_back()
         await _shows(page, 1)
-        await page.route("**/photos/*", lambda route: route.abort())
+        is_cut = True
+        await intercept(
+            page, "**/photos/*", lambda route: route.abort() if is_cut else route.fallback()
+        )
         await page.get_by_role("textbox", name="Caption").fill("Noon")
         await page.keyboard.press("Enter")
         await expect(page.get_by_text("Not saved yet")).to_be_visible()
-        await page.unroute("**/photos/*")
+        is_cut = False
         await page.evaluate("dispatchEvent(new Event('online'))")
         await has("caption", "Noon")
 
@@ -398,14 +401,14 @@ async def test_photo_is_reprocessed_with_another_preset(open_photo: Open) -> Non
         page = await open_photo(service, 0)
         presets = [{"name": "default", "stages": {}}, {"name": "web", "stages": {}}]
         body = {"presets": presets, "max_upload_bytes": 100_000_000, "aspect_ratios": []}
-        await page.route("**/presets", lambda route: route.fulfill(json=body))
+        await intercept(page, "**/presets", lambda route: route.fulfill(json=body))
         sent = []
 
         async def respond(route: object) -> None:
             sent.append(route.request.post_data_json)
             await route.fulfill(status=202, json={})
 
-        await page.route("**/reprocess", respond)
+        await intercept(page, "**/reprocess", respond)
         await page.reload()
         await _shows(page, 0)
         for preset in (None, "web"):

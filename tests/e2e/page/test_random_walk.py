@@ -12,9 +12,9 @@ from random import Random
 from typing import Any
 
 import pytest
-from playwright.async_api import Error, Page, Route, expect
+from playwright.async_api import Page, Route, expect
 
-from support.browser import sign_in
+from support.browser import intercept, sign_in
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.servers.processes import Fleet
@@ -73,13 +73,12 @@ class Walk:
 
     async def respond(self, route: Route) -> None:
         """Read the API at once, but let the response wait for a later step."""
-        with suppress(Error):  # the page may reload meanwhile
-            url = route.request.url.replace("limit=200", f"limit={PAGE_SIZE}")
-            response = await route.fetch(url=url)
-            if self.is_slow:
-                self.delayed.append(delivered := asyncio.Event())
-                await delivered.wait()
-            await route.fulfill(response=response)
+        url = route.request.url.replace("limit=200", f"limit={PAGE_SIZE}")
+        response = await route.fetch(url=url)
+        if self.is_slow:
+            self.delayed.append(delivered := asyncio.Event())
+            await delivered.wait()
+        await route.fulfill(response=response)
 
     async def round(self) -> None:
         steps: dict[Callable[[], Awaitable[None]], float] = {
@@ -235,7 +234,7 @@ async def test_random_walk_finds_no_stale_screen(
         walk = Walk(page, operator, users, seed)
         for _ in range(MAX_PHOTOS // 2):
             await walk.upload()
-        await page.route(re.compile(r"/(photos\?|status/|counts)"), walk.respond)
+        await intercept(page, re.compile(r"/(photos\?|status/|counts)"), walk.respond)
         await sign_in(page, api.url, OPERATOR)
         await walk.settle()
         for number in range(1, rounds + 1):
@@ -244,5 +243,4 @@ async def test_random_walk_finds_no_stale_screen(
                 await walk.hide_all()
             if number % 4 == 0:
                 await walk.sign_in_again()
-        await page.unroute_all(behavior="ignoreErrors")
     assert errors == []

@@ -14,7 +14,7 @@ from photo_pipeline.api.access.api_keys.keys import key_line
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.client import Client
 from photo_pipeline.embedded.servers import EmbeddedServers
-from support.browser import DEADLINE_MS, Seen, drop, sign_out, violations
+from support.browser import DEADLINE_MS, Seen, drop, intercept, sign_out, violations
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.pictures import gaussian_noise, save
@@ -112,7 +112,7 @@ async def test_header_names_the_user_and_signs_out(studio: Studio, page: Page) -
 
 async def test_moderator_is_offered_no_uploads(studio: Studio, page: Page) -> None:
     await studio.open(page, "photos", MODERATOR)
-    await page.route("**/photos?*", lambda route: route.fulfill(json={"items": []}))
+    await intercept(page, "**/photos?*", lambda route: route.fulfill(json={"items": []}))
     await page.reload()
     await expect(page.get_by_role("heading", name="No photos yet")).to_be_visible()
     await drop(page, [SAMPLES / "cat-small.jpg"])
@@ -187,6 +187,8 @@ async def test_long_names_stay_on_a_phone_screen(studio: Studio, page: Page, lan
         await studio.api.json(f"/photos/{photo_id}/reports", "POST", json={"reason": LONG})
     await page.set_viewport_size(PHONE)
     await studio.open(page, f"review/{first}")
+    # During the start, a new language renders a view that the end of the start replaces.
+    await expect(page.locator(".look")).to_be_visible()
     await page.locator("#language").select_option(language)
     await page.locator(".look").click()
     await expect(page.locator(".decide [aria-disabled=true]")).to_have_count(0)

@@ -15,7 +15,7 @@ from playwright.async_api import Browser, Locator, Page, Route, WebSocketRoute, 
 from photo_pipeline.domain.photo import Photo, first_id
 from photo_pipeline.domain.values.search.terms import SearchTerms
 from support.api import api_over
-from support.browser import swipe, violations, watch
+from support.browser import intercept, swipe, violations, watch
 from support.gallery import example_photo
 from support.pipeline import World
 from support.waiting import until
@@ -168,7 +168,7 @@ async def test_late_response_to_earlier_input_is_ignored(page: Page, gallery: Ga
         await held.wait()
         await route.continue_()
 
-    await page.route("**/photos?q=harb&*", respond_late)
+    await intercept(page, "**/photos?q=harb&*", respond_late)
     await _open(page, gallery)
     await _field(page).fill("harb")
     await waiting.wait()
@@ -366,7 +366,7 @@ async def test_gallery_searches_on_after_empty_pages(page: Page, gallery: Galler
         else:
             await route.continue_()
 
-    await page.route("**/photos?q=harbour&limit=200*", pause_twice)
+    await intercept(page, "**/photos?q=harbour&limit=200*", pause_twice)
     await _open(page, gallery)
     await _field(page).fill("harbour")
     await page.keyboard.press("Enter")

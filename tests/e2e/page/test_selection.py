@@ -12,7 +12,7 @@ from photo_pipeline.domain.photo import PhotoError, utc_now
 from photo_pipeline.domain.presets.metadata import MAX_KEYWORDS
 from photo_pipeline.domain.rules.runs.job import JobState
 from photo_pipeline.domain.values.status import PhotoStatus
-from support.browser import watch
+from support.browser import intercept, watch
 from support.gallery import gallery, photo_id
 from support.waiting import until
 
@@ -67,7 +67,7 @@ async def test_keywords_are_added_and_credits_set_on_a_phone(open_page: Open) ->
                 await service.change(service.ids[1], keywords=("meanwhile",))
             await route.continue_()
 
-        await page.route(f"**/photos/{service.ids[1]}", overtake)
+        await intercept(page, f"**/photos/{service.ids[1]}", overtake)
         await page.get_by_role("checkbox", name="Select Today").check()
         await page.get_by_role("button", name="More").tap()
         await page.get_by_role("dialog").get_by_role("button", name="Tag and credit").tap()
@@ -218,8 +218,8 @@ async def test_a_late_count_of_a_search_is_shown_and_keeps_the_focus(page: Page)
         await route.continue_()
 
     async with gallery(230) as service:
-        await page.route("**/session", lambda route: respond_after(listed, route))
-        await page.route("**/photos?*count=true*", lambda route: respond_after(shown, route))
+        await intercept(page, "**/session", lambda route: respond_after(listed, route))
+        await intercept(page, "**/photos?*count=true*", lambda route: respond_after(shown, route))
         async with page.expect_request("**/photos?*count=true*"):  # follows the first page
             await page.goto(f"{service.url}/#/photos?q=img")
         listed.set()
@@ -335,7 +335,7 @@ async def test_photos_that_are_not_deleted_come_back(open_page: Open) -> None:
             body = {**route.request.post_data_json, "begins_in_s": 0.1}
             return await route.continue_(post_data=json.dumps(body))
 
-        await page.route("**/jobs", hurry)
+        await intercept(page, "**/jobs", hurry)
         await page.keyboard.press("Control+a")
         await page.keyboard.press("Delete")
         await expect(page.get_by_text("Could not delete the photos: no database")).to_be_visible()

@@ -7,7 +7,7 @@ import pytest
 from playwright.async_api import Locator, Page, Route, expect
 
 from photo_pipeline.client import Client
-from support.browser import violations
+from support.browser import intercept, violations
 from support.paths import SAMPLES
 from support.servers.processes import Fleet
 
@@ -112,12 +112,11 @@ async def test_job_names_the_job_that_it_waits_for(site: Site, page: Page) -> No
         await route.fulfill(json=body)
 
     await site.client.delete(site.ids[0])
-    await page.route("**/jobs?*", add_waiting)
-    await page.route("**/jobs/*", add_waiting)
+    await intercept(page, "**/jobs?*", add_waiting)
+    await intercept(page, "**/jobs/*", add_waiting)
     await page.goto(f"{site.url}/#/trash")
     await page.get_by_role("button", name="Empty the trash").click()
     await page.get_by_role("dialog").get_by_role("button", name="Delete for good").click()
     await expect(page.locator(".toast.work")).to_contain_text("waiting for job 7")
     await page.get_by_role("link", name="Operations").click()
     await expect(page.locator(".jobs li")).to_contain_text("waiting for job 7")
-    await page.unroute_all(behavior="ignoreErrors")

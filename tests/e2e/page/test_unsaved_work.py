@@ -9,7 +9,7 @@ import pytest
 from playwright.async_api import Locator, Page, Route, expect
 
 from photo_pipeline.client import Client
-from support.browser import route_once, sign_out, violations
+from support.browser import intercept, route_once, sign_out, violations
 from support.owners import KEYS, OPERATOR
 from support.page_service import picture
 from support.servers.processes import RoleProcess
@@ -287,7 +287,8 @@ async def test_text_that_is_changed_back_during_its_save_wins(
     stored = getattr(await site.status(), name)
 
     requests: asyncio.Queue[Route] = asyncio.Queue()
-    await page.route(
+    await intercept(
+        page,
         f"**/photos/{site.id}",
         lambda route: requests.put(route) if route.request.method == "PATCH" else route.fallback(),
     )
@@ -314,7 +315,7 @@ async def test_stalled_save_fails_and_is_repeated(site: Site, page: Page) -> Non
         else:
             hung.set()
 
-    await page.route(f"**/photos/{site.id}", hang_once)
+    await intercept(page, f"**/photos/{site.id}", hang_once)
     await page.keyboard.press("Enter")
     await until(hung.is_set)
     await expect(page.locator("#state-title")).to_have_text("Saving…")

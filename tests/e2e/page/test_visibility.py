@@ -7,7 +7,7 @@ import pytest
 from playwright.async_api import Locator, Page, expect
 
 from photo_pipeline.domain.rules.runs.job import JobState
-from support.browser import DEADLINE_MS, Seen, drop, violations
+from support.browser import DEADLINE_MS, Seen, drop, intercept, violations
 from support.gallery import gallery
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
@@ -184,7 +184,8 @@ async def test_uploads_are_private_after_a_reload(
     await page.goto(shared_api.url)
     await page.get_by_role("button", name="Choose photos").wait_for()
     await _upload_privately(page, on=was_private)
-    await page.route(uploads, lambda route: route.abort())
+    is_cut = True
+    await intercept(page, uploads, lambda route: route.abort() if is_cut else route.fallback())
     await drop(page, [CAT, large])
     await expect(page.locator(".dock")).to_contain_text("Waiting for connection")
     await _upload_privately(page, on=not was_private)
@@ -192,7 +193,7 @@ async def test_uploads_are_private_after_a_reload(
     await expect(page.locator("#upload")).to_have_text(
         "Upload" if was_private else "Upload privately"
     )
-    await page.unroute(uploads)
+    is_cut = False
     if not keeps_files:
         await page.get_by_role("button", name="Choose the files").wait_for()
         await drop(page, [CAT, large])

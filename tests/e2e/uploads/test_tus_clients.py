@@ -18,7 +18,7 @@ from tusclient.client import TusClient as Tuspy
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo.client import open_database
-from support.browser import drop, website
+from support.browser import drop, intercept, website
 from support.node import esbuild
 from support.owners import Caller
 from support.servers.processes import Fleet, RoleProcess, Space
@@ -157,7 +157,7 @@ async def test_web_ui_ends_an_upload_that_it_gives_up(
             await route.continue_()
 
     # With `times=1`, a request can hang if it starts while Playwright removes the route.
-    await page.route(re.compile("/tus/."), refuse_chunks)
+    await intercept(page, re.compile("/tus/."), refuse_chunks)
     async with page.expect_response(lambda each: each.request.method == "DELETE") as ending:
         await drop(page, [large])
     assert (await ending.value).status == 204

@@ -20,10 +20,11 @@ SHORT_DEADLINE = (
 SINGLE_PROBE = (
     "/readyz is asked once, but its checks may time out: use until_readiness of support.readiness."
 )
-EXPIRING_ROUTE = (
-    "a request can hang while Playwright removes a route with `times=`: use route_once of"
+UNGUARDED_ROUTE = (
+    "the error of a route's handler can fail the next test: use intercept or route_once of"
     " support.browser."
 )
+REMOVED_ROUTE = "a request can hang while Playwright removes a route: let the handler fall back."
 
 DEADLINE_KEYWORDS = {"within_s", "timeout", "timeoutMS"}
 """The product names its own arguments ``timeout_s`` and ``wait_s``, and they may be short."""
@@ -37,7 +38,7 @@ WAITING_METHODS = {"wait", "join", "result", "receive"}  # their first argument 
 EXPIRY_ERRORS = {"TimeoutError", "TimeoutExpired", "AssertionError"}  # the last one from `until`
 
 CANDIDATE = re.compile(
-    r"readyz|times=|Timeout\("
+    r"readyz|route\(|Timeout\("
     r"|(within_s=|timeout\()(?!DEADLINE_S|[2-9]\d|\d{3})"
     r"|timeout(MS)?=(?!DEADLINE_S)"
     r"|asyncio\.wait_for\((?!.*, DEADLINE_S\))"
@@ -68,8 +69,10 @@ class Source:
                 yield call.lineno, SHORT_DEADLINE
             if _asks_for_readiness(call) and not any(map(self._repeats, parents)):
                 yield call.lineno, SINGLE_PROBE
-            if _is_expiring_route(call):
-                yield call.lineno, EXPIRING_ROUTE
+            if _name(call.func).endswith(".route") and not any(map(_is_intercept, parents)):
+                yield call.lineno, UNGUARDED_ROUTE
+            if _name(call.func).endswith(".unroute"):
+                yield call.lineno, REMOVED_ROUTE
 
     def _has_short_deadline(self, call: ast.Call) -> bool:
         for keyword, argument in _deadlines(call):
@@ -173,9 +176,8 @@ def _asks_for_readiness(call: ast.Call) -> bool:
     return False
 
 
-def _is_expiring_route(call: ast.Call) -> bool:
-    is_route = _name(call.func).endswith(".route")
-    return is_route and any(keyword.arg == "times" for keyword in call.keywords)
+def _is_intercept(node: ast.AST) -> bool:
+    return isinstance(node, ast.AsyncFunctionDef) and node.name == "intercept"
 
 
 def _violations(text: str) -> list[tuple[int, str]]:
@@ -211,7 +213,8 @@ def test_no_test_depends_on_the_speed_of_the_machine() -> None:
         ("await client.get('/readyz')", SINGLE_PROBE),
         ("async with http.get(f'{api.url}/readyz') as response: pass", SINGLE_PROBE),
         ("for api in apis: await api.request('GET', '/readyz')", SINGLE_PROBE),
-        ("await page.route('**/session', refuse, times=1)", EXPIRING_ROUTE),
+        ("await page.route('**/session', refuse)", UNGUARDED_ROUTE),
+        ("await page.unroute('**/session')", REMOVED_ROUTE),
     ],
 )
 def test_violation_is_found(statement: str, remedy: str) -> None:

@@ -1,6 +1,5 @@
 """Reports, appeals, copies, evidence and deletions in the web UI, on one real service."""
 
-import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
 from random import Random
@@ -13,7 +12,7 @@ from playwright.async_api import Locator, Page, expect
 
 from photo_pipeline.client import Client
 from photo_pipeline.embedded.servers import EmbeddedServers
-from support.browser import Seen, violations
+from support.browser import Seen, expect_stream, violations
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.pictures import save
 from support.servers.processes import Fleet, new_space
@@ -97,10 +96,8 @@ class Desk:
         key = {"key": (caller or self.api).secret}
         await self.page.goto("about:blank")  # first, or the old page may poll with an ended session
         assert (await self.page.request.post(f"{self.api.url}/session", data=key)).ok
-        live = asyncio.Event()
-        self.page.once("websocket", lambda ws: ws.once("framereceived", lambda _: live.set()))
-        await self.page.goto(f"{self.api.url}/#/{route}")
-        await until(live.is_set)
+        async with expect_stream(self.page):
+            await self.page.goto(f"{self.api.url}/#/{route}")
 
     async def look_at(self, name: str) -> None:
         """Wait until a photo can be judged in Review."""

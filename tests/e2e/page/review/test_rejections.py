@@ -12,7 +12,7 @@ from photo_pipeline.domain.photo import DETECT, StageSlot, TimelineEntry, utc_no
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.values.status import EventType, PhotoStatus, StageStatus
 from support.api import Client, api_over
-from support.browser import Seen, violations
+from support.browser import Seen, intercept, violations
 from support.page_service import picture
 from support.pipeline import World, make_photo
 
@@ -51,7 +51,7 @@ class Site:
         async def name_the_caller(route: Route) -> None:
             await route.fulfill(json={"name": None, "scopes": scopes.split()})
 
-        await self.page.route("**/session", name_the_caller)
+        await intercept(self.page, "**/session", name_the_caller)
         await self.page.route_web_socket("**/ws*", lambda _: None)
         await self.page.goto(str(self.client.make_url("/")) + f"#/{view}")
 
@@ -145,7 +145,7 @@ async def test_all_matches_are_rejected_up_to_a_limit(site: Site, page: Page) ->
             found = await (await route.fetch()).json()
             await route.fulfill(json=found | {"items": found["items"][:1], **more})
 
-    await page.route("**/photos?*", show_one)
+    await intercept(page, "**/photos?*", show_one)
     for total, message in ((1001, "at most 1,000 photos"), (3, "Reject 3 photos")):
         more["total"] = total
         await (page.reload() if total == len(own) else site.open("photos?owner=ann"))
@@ -180,7 +180,7 @@ async def test_rejecting_needs_the_scope_review(site: Site, page: Page) -> None:
 
 async def test_undo_in_the_log_needs_only_the_scope_review(site: Site, page: Page) -> None:
     photo = await site.add("a.jpg", "reject")
-    await page.route("**/status/*", lambda route: route.fulfill(status=403))
+    await intercept(page, "**/status/*", lambda route: route.fulfill(status=403))
     await site.open("review/decisions", "review")
     await page.get_by_role("button", name="Undo the decision on a.jpg").click()
     await expect(page.locator(".log li")).to_contain_text("Back in review")

@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator
 import pytest
 from playwright.async_api import Browser, Page, Route, expect
 
-from support.browser import Seen, violations
+from support.browser import Seen, intercept, violations
 from support.page_service import PageService, page_service
 from support.waiting import until
 
@@ -254,7 +254,7 @@ async def test_review_scope_alone_sees_other_decisions(held: PageService, page: 
     async def allow_reviews(route: Route) -> None:
         await route.fulfill(json={"name": "ada", "scopes": ["review"]})
 
-    await page.route("**/session", allow_reviews)
+    await intercept(page, "**/session", allow_reviews)
     await _open(page, held)
     await _shown(page, "photo-0")
     held.waiting.remove("photo-0")

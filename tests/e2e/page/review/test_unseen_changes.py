@@ -13,7 +13,7 @@ from playwright.async_api import Locator, Page, Route, expect
 
 from photo_pipeline.client import Client
 from photo_pipeline.embedded.servers import EmbeddedServers
-from support.browser import violations
+from support.browser import intercept, violations
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.pictures import save
 from support.servers.processes import Fleet, new_space
@@ -187,7 +187,7 @@ async def test_nothing_is_approved_while_the_new_picture_loads(site: Site, view:
         await may_load.wait()
         await route.continue_()
 
-    await site.page.route(f"**/review/{site.id}/*", delay)
+    await intercept(site.page, f"**/review/{site.id}/*", delay)
     await site.edit(edit=None)
     await site.shows(0)
     if view == "review/several":
@@ -229,7 +229,7 @@ async def test_undone_rejection_does_not_cover_an_unseen_edit(site: Site, page: 
     await page.keyboard.press("r")
     assert await site.press("1") == 200  # an edit does not stop a rejection
     await expect(page.get_by_role("heading", name="No photos to review")).to_be_visible()
-    await page.route("**/review?*", lambda _: None)  # Review does not learn of the edit
+    await intercept(page, "**/review?*", lambda _: None)  # Review does not learn of the edit
     assert await site.press("z") == 200
     await site.until_approvable()
     assert await site.press("a") == 412

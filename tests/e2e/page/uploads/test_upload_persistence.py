@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Page, Route, expect
 
-from support.browser import Seen
+from support.browser import Seen, intercept
 from support.upload_service import UploadService
 from support.waiting import until
 
@@ -160,7 +160,7 @@ async def test_stalled_uploads_say_so_and_are_sent_again(
             await route.fallback()
 
     await page.clock.install()
-    await page.route("**/upload/", hang)
+    await intercept(page, "**/upload/", hang)
     await page.goto(service.url)
     await _choose(page, files[:3])
     await until(lambda: len(hung) == 3)

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from playwright.async_api import Browser, Page, expect
 
-from support.browser import Seen
+from support.browser import Seen, intercept
 from support.paths import SAMPLES
 from support.upload_service import UploadService
 from support.waiting import until
@@ -123,7 +123,9 @@ async def test_lost_connection_is_reported(
 ) -> None:
     await page.goto(service.url)
     is_cut = True
-    await page.route("**/upload/", lambda route: route.abort() if is_cut else route.continue_())
+    await intercept(
+        page, "**/upload/", lambda route: route.abort() if is_cut else route.continue_()
+    )
     await _choose(page, files)
     await page.get_by_role("region", name="Uploads").get_by_role("link").click()
     await expect(page.get_by_text("Waiting for connection, 8 left")).to_be_visible()

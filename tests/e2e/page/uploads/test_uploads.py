@@ -8,7 +8,7 @@ from pathlib import Path
 from PIL import Image
 from playwright.async_api import Browser, Page, Route, expect
 
-from support.browser import DEADLINE_MS, Cable, Seen, drop, watch
+from support.browser import DEADLINE_MS, Cable, Seen, drop, intercept, watch
 from support.dng import dng
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess
@@ -124,7 +124,8 @@ async def test_damaged_photo_shows_its_error_and_other_files_are_refused(
         await opened.wait()
         await route.continue_()
 
-    await page.route("**/dead/*", respond_late)  # the traceback arrives while the details are read
+    # The traceback arrives while the details are read.
+    await intercept(page, "**/dead/*", respond_late)
     await tile.click()
     notice = page.locator(".notice.alarm")
     await expect(notice).to_contain_text("Part of the picture is missing")
@@ -157,7 +158,9 @@ async def test_a_file_beyond_the_limit_is_named_and_not_sent(
     await expect(uploads).to_contain_text("1 photo ready")
     assert sent.count("POSTxhr") == 1
 
-    await page.route("**/upload/", lambda route: route.fulfill(status=413, body="<html></html>"))
+    await intercept(
+        page, "**/upload/", lambda route: route.fulfill(status=413, body="<html></html>")
+    )
     await _choose(page, [SAMPLES / "galaxies.webp"])
     await uploads.get_by_role("link").click()
     await expect(page.get_by_text("galaxies.webp: the file exceeds a proxy")).to_be_visible()
@@ -166,7 +169,7 @@ async def test_a_file_beyond_the_limit_is_named_and_not_sent(
 async def test_upload_works_if_the_limit_cannot_be_read(
     shared_api: RoleProcess, page: Page
 ) -> None:
-    await page.route("**/presets", lambda route: route.fulfill(status=500, json={}))
+    await intercept(page, "**/presets", lambda route: route.fulfill(status=500, json={}))
     await page.goto(shared_api.url)
     await _choose(page, FIVE[:1])
     await _expect_ready(page, 1)
