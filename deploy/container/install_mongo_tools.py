@@ -1,6 +1,7 @@
 """Install MongoDB's Database Tools from conda-forge into the folder that the argument names."""
 
 import asyncio
+import os
 import sys
 
 from rattler import VirtualPackage, install, solve
@@ -14,3 +15,5 @@ async def main(folder: str) -> None:
 
 
 asyncio.run(main(sys.argv[1]))
+# A thread of rattler may still use the interpreter, and then aborts the process during shutdown.
+os._exit(0)

@@ -92,6 +92,17 @@ def test_download_of_models_precedes_the_source() -> None:
     assert "photo_pipeline" not in (ROOT / "deploy/container/fetch_hub_files.py").read_text()
 
 
+def test_mongo_tools_are_installed_although_rattler_crashes_at_shutdown(tmp_path: Path) -> None:
+    (tmp_path / "rattler.py").write_text(
+        "import atexit, os\n"
+        "from unittest.mock import AsyncMock, Mock\n"
+        "VirtualPackage, install, solve = Mock(), AsyncMock(), AsyncMock()\n"
+        "atexit.register(os._exit, 134)\n"
+    )
+    call = [sys.executable, ROOT / "deploy/container/install_mongo_tools.py", tmp_path]
+    subprocess.run(call, env={"PYTHONPATH": str(tmp_path)}, check=True)
+
+
 @pytest.mark.slow
 def test_offline_build_stops_at_a_large_model(tmp_path: Path) -> None:
     environment = {"HOME": str(tmp_path), "PHOTO_UNDERSTANDING": "search", "HF_HUB_OFFLINE": "1"}
