@@ -1,4 +1,4 @@
-"""Make the unusual files that a release stores. All are small or smooth, so they pack well."""
+"""Make the files that a release stores. All are small or smooth, so they pack well."""
 
 import struct
 
@@ -11,14 +11,32 @@ from support.pictures import save
 ASCII, SHORT = 2, 3
 SIDEWAYS = ExifTags.Base.Orientation, SHORT, 1, 6
 DAMAGED_MAKE = ExifTags.Base.Make, ASCII, 6, 0xFFFF  # its text lies outside the EXIF
-CYRILLIC_CREDIT = "© Ольга Смирнова"
+LIGHTROOM_XMP = """<rdf:RDF xmlns:rdf="http://www.w3.org/1999/02/22-rdf-syntax-ns#">
+<rdf:Description xmlns:dc="http://purl.org/dc/elements/1.1/"
+  xmlns:lr="http://ns.adobe.com/lightroom/1.0/"
+  xmlns:xmp="http://ns.adobe.com/xap/1.0/" xmp:Rating="{rating}">
+<dc:subject><rdf:Bag><rdf:li>Cake</rdf:li></rdf:Bag></dc:subject>
+<lr:hierarchicalSubject><rdf:Bag><rdf:li>Clients|Smith</rdf:li></rdf:Bag></lr:hierarchicalSubject>
+</rdf:Description></rdf:RDF>"""
 
 
-def large_picture(colour: str = "teal") -> bytes:
+def sample(name: str) -> bytes:
+    """Return a small copy of a sample photo."""
+    with Image.open(SAMPLES / name) as image:
+        image.thumbnail((320, 320))
+        return save(image, "JPEG", quality=80)
+
+
+def large_picture(colour: str = "teal", **options: bytes) -> bytes:
     """Return a picture that is larger than a thumbnail, so that a watermark has to protect it."""
     picture = Image.new("RGB", (1400, 900), colour)
     picture.paste("navy", (0, 0, 700, 450))
-    return save(picture, "JPEG")
+    return save(picture, "JPEG", **options)
+
+
+def lightroom_export(rating: int) -> bytes:
+    """Return a large picture with stars, a keyword and a keyword path."""
+    return large_picture(xmp=LIGHTROOM_XMP.format(rating=rating).encode())
 
 
 def turned_files() -> dict[str, bytes]:
@@ -51,14 +69,6 @@ def grey_tiff_with_alpha_plane() -> bytes:
         (tag.ExtraSamples, SHORT, 1, 2),
     )
     return directory + grey.tobytes() + b"\xff" * size
-
-
-def credit_in_windows_1251() -> bytes:
-    """Return a JPEG whose EXIF copyright has an encoding that the file does not declare."""
-    text = CYRILLIC_CREDIT.encode("cp1251") + b"\0"
-    text_at = len(_directory(SIDEWAYS))
-    entry = ExifTags.Base.Copyright, ASCII, len(text), text_at
-    return save(_cat(), "JPEG", exif=_exif(entry) + text)
 
 
 def _cat() -> Image.Image:

@@ -11,7 +11,7 @@ from photo_pipeline.runtime.settings import read_settings
 
 def effective_presets(file: Path) -> dict[str, Any]:
     """Return all parameters of each preset, and what follows from them."""
-    settings = read_settings({"PHOTO_PRESETS_FILE": str(file), "PHOTO_SIGNING_SECRETS": "x" * 32})
+    settings = read_settings({"PHOTO_PRESETS_FILE": str(file)})
     presets = {preset.name: preset for preset in read_plans(settings).presets}
     return {
         name: to_jsonable_python(preset.model_dump(exclude={"name"}) | {"version": preset.version})

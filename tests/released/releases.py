@@ -27,6 +27,11 @@ def since(commit: str) -> Sequence[Path]:
     return RELEASES[RELEASES.index(FOLDER / commit) :]
 
 
+def after(commit: str) -> Sequence[Path]:
+    """Return the releases that are later than *commit*."""
+    return since(commit)[1:]
+
+
 def latest_first(releases: Sequence[Path]) -> list[Any]:
     """Return *releases* as the parameters of a test; those before the latest are ``long``."""
     return [_parameter(release) for release in reversed(releases)]

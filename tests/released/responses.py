@@ -2,11 +2,22 @@
 
 import re
 from collections.abc import Collection
+from hashlib import sha256
 from typing import Any
+
+from support.owners import Caller
 
 SIGNATURE = re.compile(r"[?&]exp=\d+&sig=\w+")
 MIGRATED_FIELDS = ("preset_version", "srcset", "srcset_auto")
 """What changes when the upgrade restricts the clean renditions of a photo."""
+
+
+async def hash_or_status(caller: Caller, path: str) -> str:
+    """Return the SHA-256 of the picture at which *path* ends, or else the status."""
+    async with caller.request("GET", path) as response:
+        if response.status != 200:
+            return str(response.status)
+        return sha256(await response.read()).hexdigest()
 
 
 def without_fields(response: Any, fields: Collection[str], ids: Collection[str]) -> Any:

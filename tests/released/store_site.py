@@ -37,7 +37,7 @@ ORIGIN = "https://example.org"
 LISTS = ("/photos", "/review", "/review/decisions", "/known", "/owners")
 OWN_WATERMARK = """
 [proofs]
-resize.sizes = [800, 320]
+resize = { sizes = [800, 320], delivery = true }
 watermark = { text = "© Ann Lee", renditions = ["800"] }
 """
 
@@ -81,7 +81,8 @@ async def _use(photos: Library) -> dict[str, Any]:
     }
     for name, picture in pictures.items():
         preset = "proofs" if name == "watermarked" else "default"
-        status, body = await photos.api.upload(picture, owner="ada", caption=name, preset=preset)
+        fields = {"owner": "ada", "folder": "Smith wedding", "caption": name, "preset": preset}
+        status, body = await photos.api.upload(picture, **fields)
         assert status == 202, body
         photos.ids[name] = body["id"]
         await photos.status(name)
@@ -90,10 +91,12 @@ async def _use(photos: Library) -> dict[str, Any]:
     await photos.api.json(cover_path, "POST", json={"regions": [[0.25, 0.25, 0.5, 0.25]]})
     await photos.status("covered")
     await photos.judge("rejected", "reject", known="spam")
+    _, guest = await photos.api.share("ada", "Smith wedding", view="guest")
     banned = await photos.api.token("eve")
     await photos.api.json("/owners/eve", "PUT", json={"max_per_day": 0})
     return {
         "revoked_token": banned.secret,
+        "share_token": guest.secret,
         "photos": {name: await photos.status(name) for name in pictures},
         "lists": {path: await photos.api.json(path) for path in LISTS},
     }

@@ -14,12 +14,17 @@ from bson import json_util
 
 from photo_pipeline.storage.mongo.client import Database
 from released.archives import stored_by
+from released.releases import after
+from support.ocr_model import ocr_model_folder
 from support.paths import ROOT
 from support.plate_model import plate_model_folder
 from support.servers.processes import Space
 from support.webhook_receiver import Receiver
 
-SHORT_LIVED = ("idempotency_keys", "resumable_uploads", "sessions", "tokens", "upload_addresses")
+SHORT_LIVED = (
+    *("downloads", "idempotency_keys", "resumable_uploads", "sessions", "shares", "tokens"),
+    "upload_addresses",
+)
 TRASH_ENDS = datetime.now(UTC).date() + timedelta(days=7)
 PLATES_S = 240  # the first photo also loads the model
 WITH_OWN_WATERMARK = (
@@ -38,9 +43,10 @@ class Stored:
         self.receiver = receiver
         self.responses = json.loads(self._text("answers"))
         self.photos = self.responses["photos"]
-        self.migrated_ids = {
-            photo["id"] for name, photo in self.photos.items() if name in WITH_OWN_WATERMARK
-        }
+        # Up to 0.11.0, a preset had no gate and served its clean renditions by default.
+        self.has_legacy_defaults = release not in after("7a24534")
+        migrated = WITH_OWN_WATERMARK if self.has_legacy_defaults else ()
+        self.migrated_ids = {photo["id"] for name, photo in self.photos.items() if name in migrated}
         self.deferred_ids = self.responses.get("deferred", [])
         self.settings = {
             **self.responses["settings"],
@@ -58,10 +64,13 @@ class Stored:
         package = self.folder / "review_stage"
         if not package.exists():
             return {}
-        return {
+        variables = {
             "PYTHONPATH": f"{ROOT / 'src'}{os.pathsep}{package}",
             "PHOTO_PRESETS_FILE": str(package / "presets.toml"),
         }
+        if "phone_number" in self.photos:  # its preset is in that file too
+            variables["PHOTO_OCR_MODEL"] = str(ocr_model_folder())
+        return variables
 
     def read(self, name: str) -> Any:
         """Read documents or messages, which name receivers by hashes of their URLs."""
@@ -93,6 +102,8 @@ class Stored:
         for collection, documents in self.read("documents").items():
             for document in documents if collection in SHORT_LIVED else ():
                 times = {k: v + age for k, v in document.items() if isinstance(v, datetime)}
+                if collection == "shares":  # a guest loses the photos hidden after this time
+                    del times["created_at"]
                 document.update(times)
             if documents:
                 await database[collection].insert_many(documents)

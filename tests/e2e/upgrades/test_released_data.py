@@ -150,6 +150,10 @@ async def test_photos_and_messages_resume(
             return [json.loads(body)["type"] for body in bodies] == ["photo.hidden"] * 2
 
         await until(hiding_is_reported)  # to both receivers
+    if "credited_late" in ids:  # its pictures were to get a new creator
+        old = stored.photos["credited_late"]["renditions"][0]
+        new = (await fleet.outcome(api, ids["credited_late"]))["renditions"][0]
+        assert new["sha256"] != old["sha256"]
     if "refused" in ids:  # by a listener's queue
         await until(lambda: _is_empty(database, "refused_events"))
     if "late" in ids:  # one receiver has been notified, the other has not
@@ -189,10 +193,11 @@ async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
     stored: Stored, fleet: Fleet, database: Database, tmp_path: Path
 ) -> None:
     environment = {**stored.settings, **stored.review_stage(), "PHOTO_UNDERSTANDING": "tags"}
-    presets_text = Path(environment["PHOTO_PRESETS_FILE"]).read_text()
-    presets_file = tmp_path / "presets.toml"
-    presets_file.write_text(f'{presets_text}\n[default]\ngate = "off"\n')  # or it adds verdicts
-    environment["PHOTO_PRESETS_FILE"] = str(presets_file)
+    if stored.has_legacy_defaults:  # the default gate would add verdicts
+        presets_text = Path(environment["PHOTO_PRESETS_FILE"]).read_text()
+        presets_file = tmp_path / "presets.toml"
+        presets_file.write_text(f'{presets_text}\n[default]\ngate = "off"\n')
+        environment["PHOTO_PRESETS_FILE"] = str(presets_file)
     api = await fleet.start_api("api,workers,reconcile", environment=environment)
     # The rules of the preset "thresholds" need the text model, so a job without it must fail them.
     photos = [photo for name, photo in stored.photos.items() if name != "with_thresholds"]
@@ -337,14 +342,17 @@ async def test_recover_reads_the_records_of_uploads_and_bans(
 
     environment = space.environment | stored.settings | NO_UNDERSTANDING
     recovered = await run_command("recover", environment=environment)
-    # The preset of both photos has today's defaults, so neither becomes public by itself.
-    held = f"{stored.photos['draft']['id']}: held, because its preset 'small' is unknown or has"
-    assert recovered.errors == f"{held} changed\n", recovered
+    if stored.has_legacy_defaults:
+        # The preset of both photos has today's defaults, so neither becomes public by itself.
+        held = f"{stored.photos['draft']['id']}: held, because its preset 'small' is unknown or has"
+        assert recovered.errors == f"{held} changed\n", recovered
+    else:
+        assert recovered.errors == "", recovered
     assert "owner 'eve': banned again" in recovered.output
     api = await fleet.start_api("api", environment=stored.settings)
     for old in lost:
         new = await fleet.status(api, old["id"])
-        assert new["private"]
+        assert new["private"] == (stored.has_legacy_defaults or old["private"])
         for field in ("owner", "preset", "sha256"):
             assert new[field] == old[field], field
 

@@ -17,8 +17,8 @@ from PIL import Image
 
 from photo_pipeline.client import Client
 from released.pictures import grey_tiff_with_alpha_plane
-from released.releases import latest_first, since
-from released.responses import SIGNATURE
+from released.releases import latest_first, older, since
+from released.responses import SIGNATURE, hash_or_status
 from released.stored import Stored
 from support.owners import Caller, http_session
 from support.purge_api import purge_api
@@ -26,6 +26,7 @@ from support.servers.processes import Fleet, Space
 from support.waiting import until
 
 SINCE_0_11 = pytest.mark.parametrize("stored", latest_first(since("7a24534")), indirect=True)
+ONLY_0_11 = pytest.mark.parametrize("stored", older("7a24534"), indirect=True)
 REFUSED = "403"
 PROTECTED = {
     "own_text": {"1280": "1280-watermarked", "800": "800-watermarked"},
@@ -45,14 +46,6 @@ async def anybody() -> AsyncIterator[Caller]:
     """Yield a caller without credentials, and without a URL yet."""
     async with http_session() as http:
         yield Caller(http, "")
-
-
-async def _get(caller: Caller, path: str) -> str:
-    """Return the SHA-256 of the picture at which *path* ends, or else the status."""
-    async with caller.request("GET", path) as response:
-        if response.status != 200:
-            return str(response.status)
-        return sha256(await response.read()).hexdigest()
 
 
 def _hashes(photo: dict[str, Any]) -> dict[str, str]:
@@ -79,8 +72,11 @@ async def test_links_keep_their_bytes_or_lead_to_the_watermark(
     visitor = replace(anybody, url=api.url)
 
     for name, photo in stored.photos.items():
-        expected = _expected_of_links(name, photo)
-        assert {url: await _get(visitor, url) for url in expected} == expected, name
+        if stored.has_legacy_defaults:
+            expected = _expected_of_links(name, photo)
+        else:
+            expected = stored.responses["visitor_pictures"][name]
+        assert {url: await hash_or_status(visitor, url) for url in expected} == expected, name
 
 
 @SINCE_0_11
@@ -94,16 +90,22 @@ async def test_clean_pictures_need_a_key_or_a_signature(
     signed_urls = stored.responses["signed_urls"]
 
     clean = _hashes(photo)["1280"]
-    assert await _get(back_end, f"/photos/{photo['id']}/1280") == clean
-    assert await _get(visitor, signed_urls["own_text"]) == clean
-    assert await _get(visitor, signed_urls["signed"]) == _hashes(stored.photos["signed"])["inside"]
+    assert await hash_or_status(back_end, f"/photos/{photo['id']}/1280") == clean
+    assert await hash_or_status(visitor, signed_urls["own_text"]) == clean
+    assert (
+        await hash_or_status(visitor, signed_urls["signed"])
+        == _hashes(stored.photos["signed"])["inside"]
+    )
 
     files = stored.folder.glob(f"photos/renditions/*/{photo['id']}/size-*/*")
     sizes = {file.stem: sha256(file.read_bytes()).hexdigest() for file in files}
-    # The release has made the width from a watermarked copy, but the crop from a clean rendition.
-    assert await _get(visitor, f"/photos/{photo['id']}/w960") == sizes["w960"]
+    assert await hash_or_status(visitor, f"/photos/{photo['id']}/w960") == sizes["w960"]
     assert await visitor.status(f"/photos/{photo['id']}/w960-1x1") == 200
-    assert await _get(visitor, f"/photos/{photo['id']}/w960-1x1") != sizes["w960-1x1"]
+    crop = await hash_or_status(visitor, f"/photos/{photo['id']}/w960-1x1")
+    if stored.has_legacy_defaults:  # the release has made the crop from a clean rendition
+        assert crop != sizes["w960-1x1"]
+    else:
+        assert crop == sizes["w960-1x1"]
 
 
 @SINCE_0_11
@@ -126,11 +128,13 @@ async def test_unfinished_and_trashed_photos_are_protected_too(
         photo = await fleet.outcome(api, photo_id)
         assert (photo["status"], photo["preset"]) == ("done", "own-text"), name
         hashes = _hashes(photo)
-        assert await _get(visitor, f"/photos/{photo_id}/1280") == hashes["1280-watermarked"], name
-        assert await _get(visitor, f"/photos/{photo_id}/320") == hashes["320"], name
+        assert (
+            await hash_or_status(visitor, f"/photos/{photo_id}/1280") == hashes["1280-watermarked"]
+        ), name
+        assert await hash_or_status(visitor, f"/photos/{photo_id}/320") == hashes["320"], name
 
 
-@SINCE_0_11
+@ONLY_0_11
 async def test_migration_purges_caches_and_sends_no_event(stored: Stored, fleet: Fleet) -> None:
     protected_ids = {stored.photos[name]["id"] for name in PROTECTED}
     async with purge_api() as cdn:
@@ -144,7 +148,7 @@ async def test_migration_purges_caches_and_sends_no_event(stored: Stored, fleet:
     assert [photo_id for photo_id in protected_ids if photo_id in events] == []
 
 
-@SINCE_0_11
+@ONLY_0_11
 async def test_reprocessing_brings_the_default_gate(
     stored: Stored, fleet: Fleet, anybody: Caller
 ) -> None:
@@ -170,7 +174,9 @@ async def test_cover_and_crop_stay_in_place(stored: Stored, fleet: Fleet, anybod
     api = await fleet.start_api("api,resize", environment=stored.settings)
     back_end = replace(anybody, url=api.url, secret=stored.responses["key"])
     client = Client(api.url, stored.responses["key"])
-    for name in TURNED:
+    # A grey TIFF with an alpha plane is visible since 1.0.
+    names = TURNED if stored.has_legacy_defaults else (*TURNED, "alpha_plane")
+    for name in names:
         photo_id = stored.photos[name]["id"]
         before = await _pixels(client, photo_id)
 
@@ -193,7 +199,7 @@ async def test_cover_and_crop_stay_in_place(stored: Stored, fleet: Fleet, anybod
         assert np.abs(mirrored - before).max() <= MAX_DIFFERENCE, name
 
 
-@SINCE_0_11
+@ONLY_0_11
 async def test_invisible_tiff_appears_only_after_a_new_check(
     stored: Stored, fleet: Fleet, anybody: Caller, tmp_path: Path
 ) -> None:

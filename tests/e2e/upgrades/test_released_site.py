@@ -12,8 +12,8 @@ from pathlib import Path
 import pytest
 
 from released.archives import SITE_ARCHIVE, SITE_HOME, extract
-from released.releases import latest_first, since
-from released.responses import MIGRATED_FIELDS, find_changes, without_fields
+from released.releases import latest_first, older, since
+from released.responses import MIGRATED_FIELDS, find_changes, hash_or_status, without_fields
 from released.store_site import ORIGIN, URL, animation, file_hashes, small_photo
 from support.backups import Library
 from support.owners import Caller, http_session
@@ -116,6 +116,8 @@ async def test_backup_is_restored_whole(
             assert find_changes(lasting(old), await admin.json(path), path) == []
         if revoked := contents.get("revoked_token"):  # by a ban
             assert await replace(admin, secret=revoked).status("/photos") == 401
+        if share_token := contents.get("share_token"):  # a restore ends every share
+            assert await replace(admin, secret=share_token).status("/photos") == 401
         visitor = replace(admin, secret="")
         statuses = {}
         for name, old in contents["photos"].items():
@@ -130,10 +132,14 @@ async def test_backup_is_restored_whole(
         for rendition in renditions:
             async with visitor.request("GET", rendition["url"].removeprefix(URL)) as response:
                 assert sha256(await response.read()).hexdigest() == rendition["sha256"]
+        if photo := contents["photos"].get("watermarked"):
+            hashes = {each["name"]: each["sha256"] for each in photo["renditions"]}
+            shown = await hash_or_status(visitor, f"/photos/{photo['id']}/800")
+            assert shown == hashes["800-watermarked"]
 
 
 @pytest.mark.usefixtures("photos_in_files")
-@pytest.mark.parametrize("home", latest_first(since("7a24534")), indirect=True)
+@pytest.mark.parametrize("home", older("7a24534"), indirect=True)
 async def test_backup_is_migrated_although_the_site_has_run_already(
     fleet: Fleet, space: Space, home: Path, environment: dict[str, str]
 ) -> None:

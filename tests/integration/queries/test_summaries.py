@@ -2,6 +2,7 @@
 
 import gc
 import tracemalloc
+from dataclasses import replace
 from itertools import product
 
 import pytest
@@ -55,9 +56,11 @@ async def test_kept_summaries_are_signed_again_and_skip_unreadable_documents(
     unreadable = max(each["_id"] for each in stored)
     await database["photos"].update_one({"_id": unreadable}, {"$set": {"width": "wide"}})
     photos, limit = MongoPhotos(database), len(stored) - 1
+    # Otherwise the clean renditions that redirect visitors would have no signature.
+    url = PublicUrl(URL.text, replace(URL.signer, signs_private=True))
     for expiry in (2_000_000_000, 2_000_043_200):
         monkeypatch.setattr(Signer, "expiry", lambda _, expiry=expiry: expiry)
-        listed = await photos.summaries(Selection(statuses=tuple(PhotoStatus)), limit, URL)
+        listed = await photos.summaries(Selection(statuses=tuple(PhotoStatus)), limit, url)
         assert len(listed) == limit
         assert {f"exp={expiry}" in r.url for each in listed for r in each.item.renditions} == {True}
 
