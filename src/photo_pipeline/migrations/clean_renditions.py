@@ -6,10 +6,13 @@ gives such a stored preset the default, ``redirected``. It selects presets by th
 
 The API runs it, because only the presets file says whether the site has chosen ``served``. It goes
 through all photos in the background, and migrates a photo at once if a request asks for a picture.
+After that pass it checks the photos that change, because a photo can become due later: a queued
+photo shows only after its watermark that it has its owner's logo.
 """
 
 import asyncio
 from collections.abc import Mapping
+from datetime import datetime, timedelta
 from typing import Any, Final
 
 import structlog
@@ -50,6 +53,9 @@ log = structlog.get_logger()
 PAGE_SIZE: Final = 1000
 PAUSE_S: Final = 0.05  # after each page, so that MongoDB has time for requests
 RETRY_INTERVAL_S: Final = 5.0
+CHECK_INTERVAL_S: Final = 60.0
+OVERLAP: Final = timedelta(minutes=1)
+"""A change is stored later than its ``updated_at``, and the clocks of machines differ."""
 
 _PRESET: Final = "preset"
 _PATHS_IN_PHOTOS: Final = (
@@ -92,28 +98,48 @@ class CleanRenditionsMigration:
     async def migrate_photo(self, photo_id: str) -> None:
         await self._migrate(self._photos, await find_one(self._photos, {"_id": photo_id}))
 
-    async def run(self) -> None:
-        """Migrate all jobs and photos; wait for MongoDB if it is unavailable."""
+    async def keep_running(self) -> None:
+        """Migrate all jobs and photos, and from then on the photos that change."""
+        since = None
+        while True:
+            started_at = utc_now()
+            await self.run(since)
+            since = started_at - OVERLAP
+            await asyncio.sleep(CHECK_INTERVAL_S)
+
+    async def run(self, since: datetime | None = None) -> None:
+        """Migrate all jobs and photos, or only the photos that have changed since *since*.
+
+        Wait for MongoDB if it is unavailable.
+        """
         while True:
             try:
-                return await self._migrate_all()
+                return await self._migrate_all(since)
             except RetryableError as error:
                 log.info("migration.interrupted", code=error.code, error=error.message)
             await asyncio.sleep(RETRY_INTERVAL_S)
 
-    async def _migrate_all(self) -> None:
-        # Jobs come first, because they give their presets to photos.
-        jobs = await self._migrate_each(self._jobs, {"plan": {"$ne": None}})
+    async def _migrate_all(self, since: datetime | None) -> None:
+        jobs = 0
+        if since is None:  # jobs come first, because they give their presets to photos
+            jobs = await self._migrate_each(self._jobs, {"plan": {"$ne": None}})
         old_photos = {"$or": [_old_form(path) for path in _PATHS_IN_PHOTOS]}
-        photos = await self._migrate_each(self._photos, old_photos)
+        photos = await self._migrate_each(self._photos, old_photos, since)
         if jobs or photos:
             log.info("migration.done", migration="clean renditions", photos=photos, jobs=jobs)
 
-    async def _migrate_each(self, collection: Collection, query: Document) -> int:
+    async def _migrate_each(
+        self, collection: Collection, query: Document, since: datetime | None = None
+    ) -> int:
         """Migrate the documents that match *query*; return how many have changed."""
+        if since is None:
+            pages = read_pages(collection, {}, [("_id", 1)], [], size=PAGE_SIZE)
+        else:
+            recent = {"updated_at": {"$gte": since}}
+            pages = read_pages(collection, recent, [("updated_at", 1)], [], size=PAGE_SIZE)
         changed = 0
         # Filter page by page. Few documents may match, so one query could exceed its time limit.
-        async for page in read_pages(collection, {}, [("_id", 1)], [], size=PAGE_SIZE):
+        async for page in pages:
             in_page = {"_id": {"$in": [each["_id"] for each in page]}}
             for document in await find_all(collection, in_page | query, list(_FIELDS)):
                 try:

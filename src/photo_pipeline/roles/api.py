@@ -118,7 +118,7 @@ async def api_role(resources: Resources, shared: SharedPort | None = None) -> As
         measuring = measure_space("photos", resources.blobs, reserve_bytes, resources.metrics)
         await stack.enter_async_context(run_in_background(measuring))
         if shared is None:  # one process is enough
-            await stack.enter_async_context(run_in_background(migration.run()))
+            await stack.enter_async_context(run_in_background(migration.keep_running()))
         yield api_url
 
 

@@ -18,8 +18,12 @@ from photo_pipeline.domain.rules.removal.recovery_records import (
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.migrations import clean_renditions
 from photo_pipeline.migrations.clean_renditions import CleanRenditionsMigration
+from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.storage.mongo.long_values import LongValues
+from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 from support.fakes.picture_records import FakePictureRecords
 from support.pictures import gaussian_noise, save
+from support.waiting import until
 from support.watermarked_site import STAGES, WatermarkedSite, grey_photo, watermarked_site
 
 pytestmark = pytest.mark.mongodb
@@ -170,6 +174,45 @@ async def test_queued_photo_is_protected_when_it_is_done(site) -> None:
     await site.world.run()
 
     assert await visitor_gets(site, photo_id) == "watermarked"
+
+
+async def test_photo_that_becomes_due_after_the_first_pass_is_migrated(site, monkeypatch) -> None:
+    monkeypatch.setattr(clean_renditions, "CHECK_INTERVAL_S", 0.01)
+    await site.key.json("/owners/ada", "PUT", json={"logo": LOGO})
+    late = await site.queue(preset="owners", owner="ada")
+    last = await site.queue(preset="shop")
+
+    def is_migrated(photo_id: str) -> bool:
+        return "visitor_renditions" in stored(site, photo_id)["preset"]
+
+    async with run_in_background(upgrade(site).keep_running()):
+        await until(lambda: is_migrated(last))
+        assert not is_migrated(late)
+        await site.world.run()
+        await until(lambda: is_migrated(late))
+
+    assert await visitor_gets(site, late) == "watermarked"
+
+
+async def test_renewal_of_search_keys_does_not_undo_a_migration(site, monkeypatch) -> None:
+    photo_id = await site.publish(preset="shop")
+    before = stored(site, photo_id)
+    database = site.world.photos.database
+    outdated = {"$set": {"found_by.0.keys": ["!97"]}}
+    database.delegate["photos"].update_one({"_id": photo_id}, outdated)
+    migration = upgrade(site)
+
+    async def migrate_meanwhile(*_: object) -> None:
+        monkeypatch.undo()
+        await migration.migrate_photo(photo_id)
+
+    monkeypatch.setattr(LongValues, "attach", migrate_meanwhile)  # between reading and writing
+    for _ in range(2):
+        await MongoSearchKeys(database).correct_since(before["created_at"])
+
+    after = stored(site, photo_id)
+    assert after["preset"]["version"] == site.services.plans.presets.named("shop").version
+    assert after["found_by"][0] == before["found_by"][0]
 
 
 @pytest.mark.parametrize("in_trash", [False, True])

@@ -143,11 +143,18 @@ class MongoSearchKeys:
                 # If the photo changes meanwhile, the next call corrects its keys.
                 # Compare the file name too, because an erasure changes it but keeps the revision.
                 unchanged = {name: document.get(name) for name in ("_id", "revision", "filename")}
+                # A migration of the preset keeps the revision too.
+                unchanged["preset.version"] = _preset_version(document)
                 updates.append(UpdateOne(unchanged, {"$set": new_fields}))
         if updates:
             with mongo_errors():
                 await self._collection.bulk_write(updates, ordered=False)
         return len(updates)
+
+
+def _preset_version(document: Document) -> str | None:
+    preset = document.get(PRESET)
+    return preset.get("version") if isinstance(preset, dict) else None
 
 
 def _has_other_tags(document: Document, correct: Document) -> bool:
