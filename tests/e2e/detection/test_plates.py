@@ -44,6 +44,11 @@ detect.review_words = ["4827"]
 resize.sizes = [640]
 watermark = false
 detect.blur_faces = ["640"]
+
+[street]
+resize.sizes = [640, 320]
+watermark = false
+detect = { blur_faces = ["640"], blur_plates = ["320"] }
 """
 ROLES = "api,resize,watermark,detect,reconcile"
 SIZES = ("w480", "w320-1x1")
