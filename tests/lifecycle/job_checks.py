@@ -33,7 +33,10 @@ class JobChecks:
     def follow(self) -> list[Photo]:
         """Wait for the running jobs, apply them to the model, and return their photos."""
         running = self.jobs.running
-        documents = {job: self.wait_for(job.id) for job in running}
+        for job in running:
+            self.wait_for(job.id)
+        # A stopped job still counts the photos that it has begun, and its undo waits for that.
+        documents = {job: self.document(job.id) for job in running}
         undone = self.jobs.paused_and_undone
         for job in undone:
             assert self.document(job.id)["state"] == "stopped", f"job {job.id} can still run"
