@@ -16,7 +16,7 @@ from uv import find_uv_bin
 from support.manual import blocks, page, section
 from support.models import USUAL_NSFW_MODEL
 from support.paths import ROOT, SAMPLES
-from support.servers.processes import Fleet
+from support.servers.processes import NO_GATE, Fleet
 
 pytestmark = pytest.mark.long
 
@@ -249,7 +249,7 @@ async def test_django_fields_are_uploaded_in_any_state(
     (tmp_path / "fields.py").write_text(DJANGO_FIELDS)
     run(UV, "init", "--bare", "--name=site", cwd=tmp_path)
     run(UV, "add", lines[0], "django", "pillow", cwd=tmp_path)
-    api = await fleet.start_api("api")
+    api = await fleet.start_api("api", environment=NO_GATE)  # it serves originals without a worker
     command = (".venv/bin/python", "fields.py", api.url, SAMPLES)
     await asyncio.to_thread(run, *command, cwd=tmp_path)
 
