@@ -115,11 +115,14 @@ async def test_own_presets_are_used_and_reloaded(
 
 async def test_varnish_caches_and_purges(stack: Stack, client: Fleet) -> None:
     (port,) = free_ports(1)
-    cached = replace(stack, environment={**stack.environment, "CACHE_PORT": str(port)})
+    settings = {"CACHE_PORT": str(port), "PHOTO_GATED_MAX_AGE_S": "1d"}
+    cached = replace(stack, environment={**stack.environment, **settings})
     await _up(cached, files=("compose.yml", "deploy/compose/varnish.yml"))
     try:
         photo = await client.outcome(stack, await client.upload(stack, PHOTO))
-        url = f"http://127.0.0.1:{port}{photo['renditions'][0]['url']}"
+        # The large clean renditions have signed URLs, which no shared cache keeps.
+        (thumbnail,) = (each for each in photo["renditions"] if each["name"] == "320")
+        url = f"http://127.0.0.1:{port}{thumbnail['url']}"
 
         async def view() -> tuple[int, str]:
             async with aiohttp.request("GET", url) as response:
