@@ -1,22 +1,22 @@
 # `make demo` and `make test` install everything that is missing.
 
-PYTHON ?= python3
+# The Python of a new environment; by default, the version in .python-version.
+PYTHON ?=
 VENV   ?= .venv
 BIN    := $(VENV)/bin
 DATA   ?= data
 SAMPLES := $(filter-out %.json %.md,$(wildcard samples/*))
 LOCKS  := deploy/requirements
 TEST_PROCESSES ?= 3
-NEWEST_PYTHON := 3.14
-# Node comes from the virtual environment, its tools from package-lock.json.
+# Node is linked into the virtual environment, and its tools come from package-lock.json.
 NODE_TOOLS := node_modules/.installed
 WITH_NODE := env PATH="$(abspath $(BIN)):$(CURDIR)/node_modules/.bin:$$PATH"
 
 .DEFAULT_GOAL := help
 .PHONY: bench bundle byte-code check clean compose-check coverage demo docs example format help lock run servers
 .PHONY: audit bench-publish cluster-check image-name models-check update-pins
-.PHONY: test test-decoders test-long test-newest test-quick test-system
-.PHONY: always installed large-models quick-and-smoke small-models system-test-programs
+.PHONY: test test-decoders test-long test-quick test-system
+.PHONY: always face-model installed large-models quick-and-smoke small-models system-test-programs
 
 help: ## List the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 16
@@ -49,21 +49,12 @@ test: $(VENV)/.dev ## Run linters, type checks, the quick tests, and the main jo
 test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no RabbitMQ, browser or large model; T=path runs a part
 	$(PYTEST) -q -m quick $(or $(T),--numprocesses=auto --dist=loadfile tests/unit)
 
-test-newest: $(VENV)/.dev ## Run mypy and the tests of "make test" on the newest supported Python; T=paths
-	@$(call install_rabbitmq)
-	python=$$($(BIN)/python .ci/install-python $(NEWEST_PYTHON)) && \
-		$(SHOW_PROGRESS) $(MAKE) $(IN_PARTS) check-mypy quick-and-smoke \
-		PYTHON="$$python" VENV=$(VENV)-$(NEWEST_PYTHON)
-
 # These libraries decode uploads, or work on their pixels.
 DECODERS := pillow pillow-heif imagecodecs rawpy c2pa-python cykooz-resizer zxing-cpp
-# The image has this Python. 3.11 gets no new imagecodecs, and 3.14 has no packaged face model.
-DECODERS_PYTHON := 3.13
 
 test-decoders: $(VENV)/.dev ## Run the imaging tests with the newest decoders, also beyond our version ranges
 	@sh .ci/install-packages libfribidi-bin libimage-exiftool-perl
-	python=$$($(BIN)/python .ci/install-python $(DECODERS_PYTHON)) && \
-		$(MAKE) $(VENV)-decoders/.dev PYTHON="$$python" VENV=$(VENV)-decoders
+	$(MAKE) $(VENV)-decoders/.dev VENV=$(VENV)-decoders
 	$(VENV)-decoders/bin/pip install --quiet --upgrade --only-binary=:all: --no-warn-conflicts $(DECODERS)
 	@$(VENV)-decoders/bin/pip freeze | grep -i $(addprefix -e ^,$(subst -,.,$(DECODERS)))
 	$(VENV)-decoders/bin/python -m pytest -q $(SIDE_BY_SIDE) -m "not long" $(or $(T),tests/unit/imaging)
@@ -132,13 +123,15 @@ byte-code: $(VENV)/.dev
 	@$(BIN)/python -m compileall -q src
 
 # The models are downloaded once per user, and not within the time limit of the first test.
-# "make test" does not need the face model, which has no packaged fallback on ARM or Python 3.14.
-small-models: $(VENV)/.dev
+small-models: face-model
 	@PHOTO_UNDERSTANDING=off PHOTO_UNSAFE_MODEL=open-nsfw $(BIN)/photo-pipeline download-models || \
 		echo "continuing: a test fails if it needs a missing model"
 
-large-models: $(VENV)/.dev
+large-models: face-model
 	@PHOTO_UNDERSTANDING=search PHOTO_UNSAFE_MODEL=open-nsfw $(BIN)/photo-pipeline download-models
+
+face-model: $(VENV)/.dev
+	@$(BIN)/python -P tests/support/face_model.py
 
 # pytest keeps the byte code of the tests, because rewriting their assertions is slow.
 PYTEST := PYTHONDONTWRITEBYTECODE= $(BIN)/python -m pytest
@@ -240,7 +233,10 @@ $(VENV)/.dev: $(VENV)/.python $(LOCKS)/dev.lock $(LOCKS)/uv.lock pyproject.toml
 	$(INSTALL_LOCKED) $(LOCKS)/dev.lock
 	@touch $@ $(VENV)/.embedded $(VENV)/.example
 
-$(NODE_TOOLS): package.json package-lock.json | $(VENV)/.dev
+$(BIN)/node: | $(VENV)/.dev
+	$(BIN)/python .ci/install-node
+
+$(NODE_TOOLS): package.json package-lock.json | $(BIN)/node
 	$(WITH_NODE) npm ci --loglevel=error
 	@echo '*' >node_modules/.gitignore
 	@touch $@
@@ -273,6 +269,6 @@ system-test-programs: $(NODE_TOOLS)
 		rabbitmq-server rclone restic rsync varnish
 
 clean: ## Delete the virtual environments, caches and build results, but keep the photos
-	rm -rf $(VENV) $(VENV)-$(NEWEST_PYTHON) $(VENV)-decoders htmlcov .coverage*
+	rm -rf $(VENV) $(VENV)-decoders htmlcov .coverage*
 	rm -rf node_modules build .mypy_cache .ruff_cache .pytest_cache .import_linter_cache
 	@[ ! -d "$(DATA)" ] || echo "kept the photos and the database in $(DATA)"

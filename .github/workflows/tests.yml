@@ -51,7 +51,7 @@ jobs:
       fail-fast: false
       matrix:
         runner: ${{ fromJSON(inputs.runners || '["ubuntu-24.04", "ubuntu-24.04-arm"]') }}
-        # With the job above, these run what .ci/run does, and the rest of test-newest.
+        # With the job above, these run what .ci/run does.
         target: >-
           ${{ fromJSON(inputs.long && '[
           "test-long PART=partitions",
@@ -62,7 +62,6 @@ jobs:
           "test-long PART=rest",
           "test-long PART=rabbitmq"
           ]' || '[
-          "test-newest",
           "test-system T=tests/chaos",
           "test-system T=tests/e2e",
           "test-system T=tests/lifecycle",
@@ -75,8 +74,7 @@ jobs:
     timeout-minutes: 120
     container:
       # The system tests need Debian packages that Ubuntu lacks, such as chromium-headless-shell.
-      # Python is the oldest that the project supports; test-newest adds the newest.
-      image: docker.io/library/python:3.11-bookworm
+      image: docker.io/library/python:3.14-bookworm
       # --init: tests wait until the orphans of a killed process are gone.
       # --cap-add: tests run the sandbox as another user, and inspect processes in /proc.
       # --shm-size: the test servers keep their files there if 8 GB are free.

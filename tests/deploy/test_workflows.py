@@ -49,7 +49,7 @@ def _called_targets() -> set[str]:
 
 def test_called_targets_exist() -> None:
     targets = re.findall(r"^([\w-]+):", MAKEFILE, flags=re.MULTILINE)
-    suites = {"test", "test-newest", "test-system", "test-long", "compose-check", "cluster-check"}
+    suites = {"test", "test-system", "test-long", "compose-check", "cluster-check"}
     assert suites <= _called_targets() <= set(targets)
 
 

@@ -4,8 +4,8 @@ import hashlib
 from pathlib import Path
 
 from photo_pipeline.detectors.inference.hub_models import HubModel
-from photo_pipeline.detectors.models import HUB_FACE_MODEL, LABEL_MODEL
-from support.mock_hub import hub_face_file
+from photo_pipeline.detectors.models import FACE_MODEL, LABEL_MODEL
+from support.face_model import hub_face_file
 from support.models import DEFAULT_NSFW_MODEL
 from support.paths import ROOT
 
@@ -35,7 +35,7 @@ def late_installation(
     models = folder / "models"
     models.mkdir()
     (models / LABEL_MODEL.stored_name).symlink_to(LABEL_MODEL.path())
-    (models / HUB_FACE_MODEL.file).write_bytes(hub_face_file())
+    (models / FACE_MODEL.file).write_bytes(hub_face_file())
     return {
         **DEFAULT_NSFW_MODEL,
         "PHOTO_MODELS_DIR": str(models),

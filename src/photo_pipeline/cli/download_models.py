@@ -23,7 +23,7 @@ async def download_models(settings: Settings, *, ocr: bool, plates: bool = False
     models = [*download.all_models(), *ocr_models, *plate_models]
     await download.download_missing_models(models, show_bars=True)
     await download.download_classifier()
-    download.copy_packaged_models()
+    download.copy_open_nsfw()
 
     missing = download.all_missing()  # why a detector cannot run, by its name
     for model in ocr_models:

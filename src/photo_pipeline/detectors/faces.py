@@ -26,8 +26,7 @@ from photo_pipeline.detectors.inference.bounding_boxes import (
 )
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.inference.session import Array, Session, open_session, run
-from photo_pipeline.detectors.models import FACE_MODEL as MODEL
-from photo_pipeline.detectors.models import FACES_VERSION
+from photo_pipeline.detectors.models import FACE_MODEL, FACES_VERSION, face_model_reason
 from photo_pipeline.domain.values.facts.detect import DOUBTFUL_FACES
 from photo_pipeline.imaging.scale import BICUBIC, BILINEAR, fit, shrink
 
@@ -277,9 +276,8 @@ def _scan(network: Session, image: Image.Image, min_score: float) -> Candidates:
 
 
 @cache
-def _read() -> tuple[bytes, str]:
-    source = MODEL.source()
-    return source.read(), source.sha256
+def _read() -> bytes:
+    return FACE_MODEL.read()
 
 
 def prefetch() -> None:
@@ -289,10 +287,9 @@ def prefetch() -> None:
 
 
 def _load() -> Loaded[Session]:
-    data, sha256 = _read()
-    return Loaded(open_session(data, one_shape=False), sha256)
+    return Loaded(open_session(_read(), one_shape=False), FACE_MODEL.sha256)
 
 
 FACES: Final = Detector(
-    name="faces", version=FACES_VERSION, available=MODEL.problem, load=_load, infer=detect
+    name="faces", version=FACES_VERSION, available=face_model_reason, load=_load, infer=detect
 )

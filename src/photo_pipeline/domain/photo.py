@@ -6,11 +6,10 @@ from datetime import UTC, datetime
 from enum import Enum, StrEnum, auto
 from hashlib import sha256
 from typing import Any, Final, Self
-from uuid import UUID
+from uuid import UUID, uuid7
 
 from pydantic import BaseModel, ConfigDict, Field
 from pydantic.json_schema import SkipJsonSchema
-from uuid_utils import uuid7
 
 from photo_pipeline import clock
 from photo_pipeline.domain.presets.preset import Preset, Serve

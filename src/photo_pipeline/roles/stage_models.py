@@ -13,7 +13,7 @@ from photo_pipeline.detectors.inference.plate_files import plate_model_problem, 
 from photo_pipeline.detectors.inference.problems import ModelProblem
 from photo_pipeline.detectors.models import (
     BUILT_IN_DETECTORS,
-    HUB_FACE_MODEL,
+    FACE_MODEL,
     can_find_faces,
     face_model_sha256,
     missing,
@@ -120,7 +120,7 @@ class StageModels:
                 face_model_sha256.cache_clear()
             self._problems_by_stage = self._find_problems()
             self._damaged_models = [model for model in failed if _is_on_disk(model)]
-            self._pauses.awaits_face_model = not can_find_faces() and HUB_FACE_MODEL in failed
+            self._pauses.awaits_face_model = not can_find_faces() and FACE_MODEL in failed
             self._pauses.downloading = frozenset()
 
         await keep_downloading(self._startup_downloads, use_models)
@@ -180,7 +180,7 @@ def _required_models(stages: Collection[str], incomplete_stages: Collection[str]
     if _stages_to_pause(incomplete_stages):  # they wait for the detectors' models
         models += detector_models()
     if RESIZE in incomplete_stages:
-        models.append(HUB_FACE_MODEL)
+        models.append(FACE_MODEL)
     if DETECT in stages:  # even if the fallback, Open-NSFW, lets the stage run
         models += nsfw_models()
     return list(dict.fromkeys(models))

@@ -6,7 +6,7 @@ from typing import Any
 
 import psutil
 
-from photo_pipeline.detectors.models import HUB_FACE_MODEL, LABEL_MODEL, PACKAGED_FACE_MODEL
+from photo_pipeline.detectors.models import FACE_MODEL, LABEL_MODEL
 from support.mock_hub import FACES, LABELS, mock_hub
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess
@@ -47,7 +47,6 @@ async def test_photo_to_blur_finishes_when_another_process_installs_the_face_mod
 ) -> None:
     (models := tmp_path / "models").mkdir()
     (models / LABEL_MODEL.stored_name).symlink_to(LABEL_MODEL.path())
-    (models / PACKAGED_FACE_MODEL.file).touch()  # hides the package, which ARM does not have
     (presets := tmp_path / "presets.toml").write_text('[street]\ndetect.blur_faces = ["1280"]')
     settings = {
         "PHOTO_MODELS_DIR": str(models),
@@ -65,7 +64,7 @@ async def test_photo_to_blur_finishes_when_another_process_installs_the_face_mod
 
         await until(has_used_up_the_usual_attempts)
         (copy := tmp_path / "copy").write_bytes(hub.files[FACES])
-        copy.rename(models / HUB_FACE_MODEL.file)
+        copy.rename(models / FACE_MODEL.file)
         document = await fleet.outcome(role, photo_id)
     assert document["detection"]["blurred"] == {"1280": 1}
     (warning,) = _warnings(role)

@@ -10,10 +10,10 @@ import aiohttp
 import pytest
 from PIL import ExifTags, Image, ImageChops, ImageStat
 
-from photo_pipeline.detectors.models import HUB_FACE_MODEL, LABEL_MODEL
+from photo_pipeline.detectors.models import FACE_MODEL, LABEL_MODEL
 from support.cars import NUMBER, SIZE, car, shows_number
+from support.face_model import hub_face_file
 from support.hdr_photos import stored_gain_map, with_gain_map
-from support.mock_hub import hub_face_file
 from support.ocr_model import ocr_model_folder
 from support.owners import KEYS, OPERATOR, Caller
 from support.paths import SAMPLES
@@ -163,7 +163,7 @@ async def test_photo_waits_unpublished_until_the_model_arrives(
 ) -> None:
     (folder := tmp_path / "models").mkdir()
     (folder / LABEL_MODEL.stored_name).symlink_to(LABEL_MODEL.path())
-    (folder / HUB_FACE_MODEL.file).write_bytes(hub_face_file())
+    (folder / FACE_MODEL.file).write_bytes(hub_face_file())
     offline = {"PHOTO_MODELS_DIR": str(folder), "HF_HUB_OFFLINE": "1"}
     plate_model_folder()  # fills the hub's cache, which only the command gets
     api = await fleet.start_api(ROLES, environment=offline | {"HF_HUB_CACHE": str(tmp_path)})

@@ -127,7 +127,7 @@ def test_both_wheels_differ_only_in_their_dependencies(tmp_path: Path) -> None:
     always = {each.name for each in required if not each.marker}
     for_tests = {each.name for each in required if 'extra == "testing"' in str(each.marker)}
     assert always == {
-        *("aiohttp", "pydantic", "urllib3", "uuid-utils"),
+        *("aiohttp", "pydantic", "urllib3"),
         *("webcolors", "webencodings", "yarl"),
     }
     assert for_tests >= {Requirement(each).name for each in SERVICE["dependencies"]}

@@ -99,7 +99,8 @@ def test_mongo_tools_are_installed_although_rattler_crashes_at_shutdown(tmp_path
         "VirtualPackage, install, solve = Mock(), AsyncMock(), AsyncMock()\n"
         "atexit.register(os._exit, 134)\n"
     )
-    call = [sys.executable, ROOT / "deploy/container/install_mongo_tools.py", tmp_path]
+    script = ROOT / "deploy/container/install_from_conda_forge.py"
+    call = [sys.executable, script, "mongo-tools=100", tmp_path]
     subprocess.run(call, env={"PYTHONPATH": str(tmp_path)}, check=True)
 
 

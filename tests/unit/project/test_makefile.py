@@ -16,7 +16,8 @@ from photo_pipeline.runtime.settings.sections import SECTIONS
 from support.paths import ROOT
 
 MY_SECRET = "mine" * 8
-OLD_PYTHON = "echo 3.10"
+VERSION = (ROOT / ".python-version").read_text().strip()
+OLD_PYTHON = "echo 3.11"
 SKIP_DEFAULTS = 'while [ "$1" != -- ]; do shift; done; shift; exec "$@"'
 """Replaces ``.ci/with-defaults`` where the defaults do not matter, because Python starts slowly."""
 
@@ -24,7 +25,7 @@ SKIP_DEFAULTS = 'while [ "$1" != -- ]; do shift; done; shift; exec "$@"'
 @pytest.fixture
 def clone(tmp_path: Path) -> Path:
     """Return a folder with the files that the Makefile needs."""
-    for name in ("Makefile", "pyproject.toml"):
+    for name in (".python-version", "Makefile", "pyproject.toml"):
         shutil.copy(ROOT / name, tmp_path)
     for name in (".ci", "deploy/requirements"):
         shutil.copytree(ROOT / name, tmp_path / name)
@@ -50,9 +51,9 @@ def _make(clone: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
 @pytest.mark.parametrize(
     ("program", "script", "remedy"),
     [
-        ("python3", OLD_PYTHON, "PYTHON=python3.11"),
-        ("python3", "exit 127", "PYTHON=python3.11"),
-        ("python3", "case $2 in *venv*) exit 1;; esac; echo 3.12", "install python3.12-venv"),
+        ("my-python", OLD_PYTHON, "Leave out PYTHON"),
+        ("my-python", "exit 127", "Leave out PYTHON"),
+        ("my-python", f"case $2 in *venv*) exit 1;; esac; echo {VERSION}", f"{VERSION}-venv"),
         ("uname", "echo Darwin", "Docker Compose"),
         ("getconf", "echo glibc 2.17", "Docker Compose"),
     ],
@@ -61,7 +62,25 @@ def test_unsupported_system_gets_a_remedy(
     clone: Path, target: str, program: str, script: str, remedy: str
 ) -> None:
     _write_program(clone / "bin" / program, script)
-    result = _make(clone, target)
+    result = _make(clone, target, "PYTHON=my-python")
+    assert result.returncode != 0
+    assert remedy in result.stderr
+    assert not (clone / ".venv").exists()
+
+
+@pytest.mark.parametrize(
+    ("script", "remedy"),
+    [
+        ("exit 127", "apt-get install python3-venv"),
+        ('[ "$1" = -c ]', f"install python{VERSION} yourself"),
+    ],
+)
+def test_python_that_cannot_be_installed_gets_a_remedy(
+    clone: Path, script: str, remedy: str
+) -> None:
+    _write_program(clone / f"bin/python{VERSION}", "exit 127")
+    _write_program(clone / "bin/python3", script)
+    result = _make(clone, "demo", f"XDG_CACHE_HOME={clone}")
     assert result.returncode != 0
     assert remedy in result.stderr
     assert not (clone / ".venv").exists()
@@ -73,7 +92,7 @@ def test_environment_of_an_old_python_is_replaced_once(clone: Path) -> None:
     _write_program(venv / "bin/python", OLD_PYTHON)
     for name in ("pyvenv.cfg", ".python", ".embedded"):
         (venv / name).touch()
-    assert "too old" in _make(clone, ".venv/.python", f"PYTHON={sys.executable}").stdout
+    assert "replacing .venv" in _make(clone, ".venv/.python", f"PYTHON={sys.executable}").stdout
     assert (venv / "bin/python").resolve() == Path(sys.executable).resolve()
     assert not (venv / ".embedded").exists()
     pip_version = subprocess.check_output([venv / "bin/pip", "--version"], text=True)

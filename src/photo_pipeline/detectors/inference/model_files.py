@@ -2,7 +2,6 @@
 
 import hashlib
 import os
-from collections.abc import Callable
 from dataclasses import dataclass
 from importlib import metadata
 from importlib.util import find_spec
@@ -18,7 +17,7 @@ from photo_pipeline.detectors.inference.problems import (
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Model:
-    """A model file in an installed package, its SHA-256, and the function that converts it to ONNX.
+    """A model file in an installed package, and its SHA-256.
 
     A file of that name in the folder of models takes precedence.
     """
@@ -26,12 +25,8 @@ class Model:
     distribution: str
     file: str
     sha256: str
-    convert: Callable[[bytes], bytes] = bytes  # by default, the file is used as it is
 
     def read(self) -> bytes:
-        return self.convert(self.verify())
-
-    def verify(self) -> bytes:
         """Return the verified file, or raise ModelUnavailableError.
 
         The package is not imported, because that would run its code and need its dependencies.
@@ -47,7 +42,7 @@ class Model:
     def copy_to_folder(self) -> None:
         """Copy the file into the folder of models; raise OSError or ModelUnavailableError."""
         if not read_stored(self.file, self.sha256):
-            store(self.file, self.verify())
+            store(self.file, self.read())
 
     def problem(self) -> ModelProblem | None:
         """Return why the model cannot be used, without reading its file, or None."""

@@ -9,13 +9,14 @@ import pytest
 import structlog
 
 from photo_pipeline.detectors.inference.hub_models import HubModel
-from photo_pipeline.detectors.models import HUB_FACE_MODEL, LABEL_MODEL, missing
+from photo_pipeline.detectors.models import FACE_MODEL, LABEL_MODEL, missing
 from photo_pipeline.pipeline.model_download import download as model_download
 from photo_pipeline.pipeline.model_download.download import (
     download_missing_models,
     keep_downloading,
 )
-from support.mock_hub import FACES, LABELS, Fault, MockHub, hub_face_file, mock_hub
+from support.face_model import hub_face_file
+from support.mock_hub import FACES, LABELS, Fault, MockHub, mock_hub
 
 pytestmark = pytest.mark.slow
 
@@ -69,14 +70,13 @@ async def test_rate_limit_is_named_and_waited_for_before_retries_with_growing_de
             hub.files[FACES] = hub_face_file()
 
     monkeypatch.setattr(model_download, "_wait_for_file", skip_wait)
-    monkeypatch.setattr(model_download, "_has_fallback", lambda _: False)
     async with mock_hub("429") as hub:
         use_hub(hub, 600)
         hub.reset_s = 45
         with structlog.testing.capture_logs() as logs:
-            await keep_downloading([HUB_FACE_MODEL], lambda missing: changes.append([*missing]))
-    HUB_FACE_MODEL.verify()
-    assert changes == [[HUB_FACE_MODEL], []]
+            await keep_downloading([FACE_MODEL], lambda missing: changes.append([*missing]))
+    FACE_MODEL.verify()
+    assert changes == [[FACE_MODEL], []]
     first_limit, second_limit, second_retry = delays_s
     assert min(first_limit, second_limit) > 45 > second_retry >= model_download.FIRST_RETRY_S
     warnings = [(line["event"], line["error"]) for line in logs if line["log_level"] == "warning"]

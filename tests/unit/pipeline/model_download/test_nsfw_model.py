@@ -235,7 +235,7 @@ async def test_download_does_not_call_a_fallback_ready(monkeypatch, capsys):
         all_missing=dict,
         download_missing_models=AsyncMock(),
         download_classifier=AsyncMock(),
-        copy_packaged_models=lambda: None,
+        copy_open_nsfw=lambda: None,
     )
     monkeypatch.setattr(download_models, "download", nothing_downloaded)
     monkeypatch.setattr(download_models, "open_nsfw_problem", lambda: None)

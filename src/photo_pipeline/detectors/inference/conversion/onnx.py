@@ -4,10 +4,10 @@ The first argument of ``_number``, ``_text`` and ``_bytes`` is a field number fr
 (ONNX IR version 8).
 
 The package ``onnx`` writes the same bytes, but its import takes 18 MB and over half a second, which
-every child process of ``detect`` would pay. The child builds the NSFW model, SigLIP's extension and
-the packaged YuNet whenever it starts. These cannot all be built once and stored: the folder of
-models may be read-only, and only files with a pinned hash are trusted there. An operator's weights
-have no such hash, and the extension's bytes vary between processors.
+every child process of ``detect`` would pay. The child builds the NSFW model and SigLIP's extension
+whenever it starts. These cannot be built once and stored: the folder of models may be read-only,
+and only files with a pinned hash are trusted there. An operator's weights have no such hash, and
+the extension's bytes vary between processors.
 """
 
 import struct
