@@ -11,7 +11,7 @@ from photo_pipeline import client
 from photo_pipeline.client import arguments
 
 _INSTALLATION = """\
-Add this line to your application's requirements. It needs Python 3.11 or newer, works with pip and
+Add this line to your application's requirements. It needs Python 3.14 or newer, works with pip and
 uv, and installs none of the server's packages:
 
 ```requirements

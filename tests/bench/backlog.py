@@ -28,7 +28,7 @@ class Space:
     environment: Mapping[str, str]
 
     @classmethod
-    def of(cls, name: str, environment: Mapping[str, str]) -> "Space":
+    def of(cls, name: str, environment: Mapping[str, str]) -> Space:
         """Return the space *name* on the servers in *environment*."""
         base_url, _, query = environment["PHOTO_MONGO_URL"].partition("?")
         database = f"{base_url.rpartition('/')[0]}/{name}?{query}"

@@ -88,7 +88,7 @@ def _work(
     originals: Sequence[Path],
     folder: Path,
     together: Barrier,
-    spans: "multiprocessing.Queue[Span]",
+    spans: multiprocessing.Queue[Span],
 ) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     process = WAYS[way]

@@ -27,7 +27,7 @@ from itertools import cycle, product
 from pathlib import Path
 from statistics import mean
 from types import MappingProxyType
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 from PIL import ExifTags, Image, ImageDraw, ImageOps
@@ -57,7 +57,6 @@ ADOBE_RGB: Final = icc_profiles.profile_from_chromaticities(
 BLUR: Final = np.outer((1, 2, 1), (1, 2, 1)) / 16
 KERNEL_SCALE: Final = 64  # libvips convolves fastest with integers
 
-T = TypeVar("T")
 Parameters = Mapping[str, Any]
 
 
@@ -191,7 +190,7 @@ def vips_resizer(data: bytes, pictures: Sequence[Picture], preset: Parameters) -
     return resize
 
 
-def timed(work: Callable[[], T]) -> tuple[float, T]:
+def timed[T](work: Callable[[], T]) -> tuple[float, T]:
     """Return the CPU milliseconds of *work*, and its result."""
     start = time.process_time()
     result = work()

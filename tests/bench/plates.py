@@ -65,7 +65,10 @@ class Blurring(NamedTuple):
     def covers(self, plate: Region) -> bool:
         """Return whether a patch of at most eight times its area has nine tenths of *plate*."""
         for patch in self.patches:
-            common = (*map(max, patch[:2], plate[:2]), *map(min, patch[2:], plate[2:]))
+            common = (
+                *map(max, patch[:2], plate[:2], strict=True),
+                *map(min, patch[2:], plate[2:], strict=True),
+            )
             if _area(common) >= 0.9 * _area(plate) and _area(patch) <= 8 * _area(plate):
                 return True
         return False

@@ -27,7 +27,7 @@ def repeat(url: str, key: str, name: str, path: str, pause_s: float, body: bytes
             for line in response:
                 if line.startswith(b"data: "):  # the snapshot of a stream
                     break
-        except (OSError, HTTPException):
+        except OSError, HTTPException:
             status = 0
         connection.close()
         end = time.monotonic()

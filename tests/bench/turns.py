@@ -58,14 +58,14 @@ class ServerTimes:
     broker_ms: float
     database_ms: float
 
-    def since(self, earlier: "ServerTimes") -> "ServerTimes":
+    def since(self, earlier: ServerTimes) -> ServerTimes:
         return ServerTimes(
             self.seconds - earlier.seconds,
             self.broker_ms - earlier.broker_ms,
             self.database_ms - earlier.database_ms,
         )
 
-    def per_photo(self, photos: int, idle: "ServerTimes") -> "ServerTimes":
+    def per_photo(self, photos: int, idle: ServerTimes) -> ServerTimes:
         """Return the times for each of *photos*, less what the *idle* servers need meanwhile."""
         idle_periods = self.seconds / idle.seconds
         broker_ms = max(0, self.broker_ms - idle.broker_ms * idle_periods)

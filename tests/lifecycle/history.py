@@ -31,12 +31,12 @@ class Request(NamedTuple):
     series: int = 0  # a job and its repetitions share the time of the first
     may_be_lost: bool = False  # it is a repetition, and newer than a backup that was restored
 
-    def repeats(self, other: "Request") -> bool:
+    def repeats(self, other: Request) -> bool:
         if self.series != other.series or self.at <= other.at:
             return False
         return bool(self.series) or self.party == other.party
 
-    def overrides(self, other: "Request") -> bool:
+    def overrides(self, other: Request) -> bool:
         """An owner revokes only the owner's requests."""
         is_entitled = self.party != OWNER or other.party == OWNER
         return self.revokes and is_entitled and other.at < self.at
@@ -70,17 +70,17 @@ class History:
         repetitions = self.repetitions
         return {each.party for each in self.standing if each not in repetitions}
 
-    def plus(self, request: Request) -> "History":
+    def plus(self, request: Request) -> History:
         return History((*self.requests, request))
 
-    def revoked(self, party: str, at: int | None = None) -> "History":
+    def revoked(self, party: str, at: int | None = None) -> History:
         return self.plus(Request(party, at or now(), revokes=True))
 
-    def without(self, times: Collection[int]) -> "History":
+    def without(self, times: Collection[int]) -> History:
         """Return the history of a twin that never got the requests with these *times*."""
         return History(tuple(each for each in self.requests if each.at not in times))
 
-    def after_restore(self, saved: "History") -> "History":
+    def after_restore(self, saved: History) -> History:
         """Return the history after the restore of a backup that has *saved*.
 
         Every party stays. But ``recover`` need not know that one has repeated its request since.
@@ -91,7 +91,7 @@ class History:
         ]
         return History(tuple(requests))
 
-    def variants(self) -> list["History"]:
+    def variants(self) -> list[History]:
         """Return the histories that the service may know."""
         variants = [self]
         for request in self.repetitions:

@@ -58,9 +58,9 @@ class Job:
     presets: dict[str, Preset]  # as the file had them then
     preset: str = ""  # the target of a reprocessing; by default, the photo's own
     choices: dict[str, Choice] = field(default_factory=dict)  # by photo id, once it has ended
-    undoes: "Job | None" = None
+    undoes: Job | None = None
     undone_times: frozenset[int] = frozenset()  # of the undone job and its repetitions
-    unfinished_before: tuple["Job", ...] = ()  # when it was created
+    unfinished_before: tuple[Job, ...] = ()  # when it was created
     banned: set[str] = field(default_factory=set)  # the library's set, which changes
     paused: bool = False
     at: int = field(default_factory=now)

@@ -116,7 +116,7 @@ def also_for_twins(action: Callable[..., None]) -> Callable[..., None]:
     """Apply *action* to a photo, and to its twins that no report holds."""
 
     @wraps(action)
-    def for_all(photo: "Photo", *arguments: Any, **options: Any) -> None:
+    def for_all(photo: Photo, *arguments: Any, **options: Any) -> None:
         twins = photo.unreported_twins()
         photo.without_hold = frozenset()  # so that the actions within this one skip the twins
         for each in (photo, *twins):
@@ -224,7 +224,7 @@ class Photo:
             self.released_whole |= verdict in (None, "passed")
             self.released_whole |= verdict == "approved" and not self.hides_parts
 
-    def unreported_twins(self) -> list["Photo"]:
+    def unreported_twins(self) -> list[Photo]:
         """Return what the photo could be now if its open reports had asked for no hold."""
         twins = []
         for verdict in self.without_hold:
@@ -234,7 +234,7 @@ class Photo:
             twins.append(twin)
         return twins
 
-    def undeleted_twin(self) -> "Photo":
+    def undeleted_twin(self) -> Photo:
         """Return what a restored photo would be if it had never been in the trash."""
         twin = deepcopy(self)
         if self.missed_preset:
@@ -828,7 +828,7 @@ class Photo:
         self.running = self.rules.detected is not None and (self.has_pending_run or self.undetected)
 
     def restore(
-        self, saved: "Photo | None", earlier_owners: set[str | None], preset: Preset | None
+        self, saved: Photo | None, earlier_owners: set[str | None], preset: Preset | None
     ) -> None:
         """Keep every takedown. Other changes since the backup, which has *saved*, may be lost.
 
@@ -874,7 +874,7 @@ class Photo:
         self.without_hold = frozenset({*self._held_as, *released})
         self.allow(verdict=self._verdicts_after_restore(saved))
 
-    def _lose_decisions(self, saved: "Photo | None") -> None:
+    def _lose_decisions(self, saved: Photo | None) -> None:
         """Keep only what is certain, because ``recover`` repeats only the latest decision."""
         self.held_before_restore = self.was_held_before_decision
         self.lost_decisions = self.lost_decisions or bool(self.decisions) or self.moderated
@@ -891,7 +891,7 @@ class Photo:
                 groups.add(tuple(chain(*parts[start:end])))
         return frozenset(groups)
 
-    def _restore_copyright(self, saved: "Photo | None") -> None:
+    def _restore_copyright(self, saved: Photo | None) -> None:
         """The current file's notice applies, or else the one that the backup has."""
         self.copyright_cleared = saved is not None and saved.copyright_cleared
         if self.copyright_cleared:
@@ -910,7 +910,7 @@ class Photo:
         if not self.gone and not self.erased:
             self.allow(copyright={None})
 
-    def _verdicts_after_restore(self, saved: "Photo | None") -> set[str | None]:
+    def _verdicts_after_restore(self, saved: Photo | None) -> set[str | None]:
         """A held photo stays held. A released one may be held if its approval is lost."""
         may_be_held = self.moderated or self.is_held or saved is None or saved.is_held
         if saved and saved.rules.gate and self.new_pictures != saved.new_pictures:
@@ -955,7 +955,7 @@ class Upload:
             return {404}
         return {404, 410} if self.photo and self.photo.deleted else {200}
 
-    def restore(self, saved: "Upload | None") -> None:
+    def restore(self, saved: Upload | None) -> None:
         """Return to the backup, except that an erasure stays, and so does the photo."""
         self.ended, self.restored = saved is None or saved.ended, True
         self.offset = saved.offset if saved else 0

@@ -88,7 +88,7 @@ class Preset:
     def is_chosen(self, choice: Choice) -> bool:
         return (self.name, self.version) == (choice.name, choice.version)
 
-    def keeping(self, own: "Preset", kept: Gets, choice: Choice) -> "Preset":
+    def keeping(self, own: Preset, kept: Gets, choice: Choice) -> Preset:
         """Return this preset for a photo whose visitors must gain nothing of *kept*."""
         assert choice.credited in (self.credited, own.credited), choice
         assert choice.wide_gamut in (self.wide_gamut, own.wide_gamut), choice

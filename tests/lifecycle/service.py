@@ -26,7 +26,7 @@ from contextlib import (
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 from unittest.mock import AsyncMock, patch
 
 import aiohttp
@@ -69,8 +69,6 @@ from support.ocr_model import ocr_model_folder
 from support.plate_model import plate_model_folder
 from support.servers.processes import Space
 from support.waiting import DEADLINE_S
-
-T = TypeVar("T")
 
 SCOPES = {BACK_END: "upload,read,edit", MODERATOR: "review", OPERATOR: "upload,read,review,operate"}
 RETRY_DELAYS_S = (0.02, 0.03)
@@ -352,7 +350,7 @@ class Service:
             self._run(asyncio.wait_for(finished.wait(), DEADLINE_S))
         self._run(request)
 
-    def eventually(self, check: Callable[[], T]) -> T:
+    def eventually[T](self, check: Callable[[], T]) -> T:
         """Let the service work until *check* raises no AssertionError."""
         deadline, pause_s = time.monotonic() + DEADLINE_S, FIRST_PAUSE_S
         while time.monotonic() < deadline:

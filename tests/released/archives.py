@@ -35,6 +35,4 @@ def stored_by(release: Path) -> Path:
 
 def extract(archive: Path, folder: Path) -> None:
     with tarfile.open(archive) as tar:
-        # Debian 12 has Python 3.11.2, which lacks filters.
-        tar.extraction_filter = getattr(tarfile, "data_filter", None)
-        tar.extractall(folder)  # noqa: S202  # the archives come from this repository
+        tar.extractall(folder, filter="data")

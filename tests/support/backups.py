@@ -142,7 +142,7 @@ class Library:
     async def restore(self, name: str, status: int = 202) -> dict[str, Any]:
         return await self.api.json(f"/photos/{self.ids[name]}/restore", "POST", status)
 
-    def at(self, url: str) -> "Library":
+    def at(self, url: str) -> Library:
         """Return the same photos in the API at *url*."""
         return replace(self, api=replace(self.api, url=url))
 

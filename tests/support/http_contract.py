@@ -84,7 +84,7 @@ class HttpContract:
         try:
             found = APICallPathFinder(self.openapi.spec).find(asked.method, asked.url)
             self._check(found.operation.read_value(), asked, response, bodiless=method == "HEAD")
-        except (PathNotFound, ServerNotFound):
+        except PathNotFound, ServerNotFound:
             return
         except OperationNotFound:
             assert response.status_code == 405, (method, path, response)

@@ -16,7 +16,7 @@ from support.waiting import DEADLINE_S, until
 
 
 @asynccontextmanager
-async def watching_outcomes(space: Space) -> AsyncIterator["Watcher"]:
+async def watching_outcomes(space: Space) -> AsyncIterator[Watcher]:
     """Declare the pipeline's topology, and bind another quorum queue to the fanout."""
     names = Names(space.prefix)
     topology = build_topology(

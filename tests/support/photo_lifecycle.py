@@ -21,7 +21,7 @@ class PhotoLifecycle:
         self._changes = _changes()
 
     @classmethod
-    async def begin(cls, photos: Photos, photo: Photo | None = None) -> "PhotoLifecycle":
+    async def begin(cls, photos: Photos, photo: Photo | None = None) -> PhotoLifecycle:
         photo = photo or make_photo()
         await photos.insert(photo)
         return cls(photos, photo)

@@ -4,9 +4,7 @@ import asyncio
 import functools
 import selectors
 from collections.abc import Callable, Coroutine
-from typing import Any, ParamSpec
-
-P = ParamSpec("P")
+from typing import Any
 
 
 class _SkippingSelector(selectors.DefaultSelector):
@@ -30,7 +28,7 @@ class _SimulatedLoop(asyncio.SelectorEventLoop):
         return self._clock.now
 
 
-def in_simulated_time(test: Callable[P, Coroutine[Any, Any, None]]) -> Callable[P, None]:
+def in_simulated_time[**P](test: Callable[P, Coroutine[Any, Any, None]]) -> Callable[P, None]:
     """Give *test* an event loop of its own, whose time passes only while all tasks wait.
 
     The test must not wait for a socket, a thread or a process, because its timeouts would expire

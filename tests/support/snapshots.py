@@ -91,7 +91,7 @@ class Server:
     is_patient: bool = False
 
     @classmethod
-    def new(cls, servers: EmbeddedServers, folder: Path, repository: Path) -> "Server":
+    def new(cls, servers: EmbeddedServers, folder: Path, repository: Path) -> Server:
         site = folder / "site"
         site.mkdir(parents=True)
         (site / "presets.toml").write_text(PRESETS)
@@ -110,7 +110,7 @@ class Server:
         )
         return cls(replace(space, environment={**space.environment, **settings}))
 
-    def with_photos_in(self, s3: S3Server, prefix: str) -> "Server":
+    def with_photos_in(self, s3: S3Server, prefix: str) -> Server:
         settings = {"PHOTO_STORAGE_URL": s3.url(prefix), "TMPDIR": str(self.folder)}
         environment = {**self.space.environment, **s3.environment, **settings}
         return Server(replace(self.space, environment=environment, objects=s3.store(prefix)))

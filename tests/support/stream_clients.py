@@ -56,7 +56,7 @@ class Follower:
         assert frame["photo_id"] == self.photo_id
         self.frames.append(frame)
 
-    async def follow(self, connect: Callable[["Follower"], Any]) -> None:
+    async def follow(self, connect: Callable[[Follower], Any]) -> None:
         while not self.ended:
             try:
                 async with asyncio.timeout(self.bench.connection_s()):

@@ -3,15 +3,12 @@
 import asyncio
 import inspect
 from collections.abc import Awaitable, Callable
-from typing import TypeVar
-
-T = TypeVar("T")
 
 DEADLINE_S = 180.0
 """Many times longer than anything here takes, so that tests pass on a busy machine."""
 
 
-async def until(
+async def until[T](
     fact: Callable[[], T | Awaitable[T]], *, within_s: float = DEADLINE_S, interval_s: float = 0.05
 ) -> T:
     """Return the first true result of *fact*; fail when there is none in time.

@@ -66,7 +66,7 @@ class CopyResult:
 class BucketCopy:
     """One update of *folder*. It leaves *reserve_bytes* of the disk free."""
 
-    bucket: "S3Blobs"
+    bucket: S3Blobs
     folder: Path
     photos: Photos
     storage_id: str

@@ -187,12 +187,12 @@ class Repository:
     lock_timeout_s: float = 0.0  # how long a new snapshot waits for another command's lock
 
     @classmethod
-    def from_environment(cls) -> "Repository":
+    def from_environment(cls) -> Repository:
         """Raise a SetupError if restic or one of its settings is missing."""
         return cls._from_variables(os.environ)
 
     @classmethod
-    def from_backup_env(cls, backup_env: Mapping[str, str]) -> "Repository":
+    def from_backup_env(cls, backup_env: Mapping[str, str]) -> Repository:
         """Return the repository that *backup_env* alone opens, for a short look without a cache."""
         names = filter(_MACHINE_VARIABLES.fullmatch, os.environ)
         of_machine = {name: os.environ[name] for name in names}
@@ -200,7 +200,7 @@ class Repository:
         return replace(repository, options=("--no-cache",), open_timeout_s=CHECK_TIMEOUT_S)
 
     @classmethod
-    def _from_variables(cls, variables: Mapping[str, str]) -> "Repository":
+    def _from_variables(cls, variables: Mapping[str, str]) -> Repository:
         environment = restic_environment(variables)
         program = shutil.which("restic")
         if program is None:

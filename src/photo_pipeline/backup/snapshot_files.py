@@ -53,7 +53,7 @@ async def download(
     snapshot: BackupSnapshot,
     files: AsyncIterable[SnapshotFile],
     folder: Path,
-) -> AsyncGenerator[Path, None]:
+) -> AsyncGenerator[Path]:
     """Yield a temporary folder below *folder* with each batch of *files* that *snapshot* has."""
     staging = folder / STAGING
     shutil.rmtree(staging, ignore_errors=True)  # of a killed command

@@ -5,15 +5,13 @@ Nothing is imported before it is needed, so that --help stays quick.
 
 import os
 from collections.abc import Collection, Coroutine, Mapping
-from typing import TYPE_CHECKING, Any, TypedDict, TypeVar
+from typing import TYPE_CHECKING, Any, TypedDict
 
 if TYPE_CHECKING:
     from photo_pipeline.runtime.settings import Settings
 
-T = TypeVar("T")
 
-
-def run_async(work: Coroutine[Any, Any, T]) -> T:
+def run_async[T](work: Coroutine[Any, Any, T]) -> T:
     import asyncio
 
     return asyncio.run(work)
@@ -70,7 +68,7 @@ def service(url: str | None) -> ServiceOptions:
     }
 
 
-def set_up(*, quiet: bool = False, plain: bool = False) -> "Settings":
+def set_up(*, quiet: bool = False, plain: bool = False) -> Settings:
     """Read all settings, and prepare this process.
 
     By default, a *quiet* process logs only warnings, and a *plain* one logs sentences.
@@ -83,7 +81,7 @@ def set_up(*, quiet: bool = False, plain: bool = False) -> "Settings":
     return settings
 
 
-def check_start(roles: Collection[str], settings: "Settings") -> None:
+def check_start(roles: Collection[str], settings: Settings) -> None:
     """Check ports and files that *roles* need, before any server starts.
 
     Raises OSError or SettingsError.

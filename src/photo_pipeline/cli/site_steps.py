@@ -276,7 +276,7 @@ def print_site() -> None:
     pack_site(_read_backup_settings(), sys.stdout.buffer)
 
 
-def _read_backup_settings() -> "EnvFile":
+def _read_backup_settings() -> EnvFile:
     from photo_pipeline.errors import reading_setting
     from photo_pipeline.runtime.settings.restic import BACKUP_FILE
     from photo_pipeline.runtime.text.user_input import decode_text

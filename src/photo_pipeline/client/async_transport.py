@@ -3,7 +3,6 @@
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
-from typing import TypeVar
 
 import aiohttp
 
@@ -17,8 +16,6 @@ from photo_pipeline.client.transport import (
     ServiceResponse,
     Transport,
 )
-
-T = TypeVar("T")
 
 
 class AsyncTransport(Transport):
@@ -46,7 +43,7 @@ class AsyncTransport(Transport):
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
-    async def run_file_io(self, function: Callable[..., T], *arguments: object) -> T:
+    async def run_file_io[T](self, function: Callable[..., T], *arguments: object) -> T:
         return await asyncio.to_thread(function, *arguments)
 
     @asynccontextmanager

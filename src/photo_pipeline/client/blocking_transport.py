@@ -7,7 +7,7 @@ import time
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
-from typing import Final, TypeVar, cast
+from typing import Final, cast
 
 import urllib3
 from aiohttp import FormData, MultipartWriter, hdrs
@@ -36,8 +36,6 @@ ONLY_REDIRECTS: Final = urllib3.Retry(
 )
 """Retries nothing. A redirect to another origin, such as a bucket, loses the credentials."""
 
-T = TypeVar("T")
-
 
 class BlockingTransport(Transport):
     """Sends requests from a pool that all threads and greenlets of a process share."""
@@ -65,7 +63,7 @@ class BlockingTransport(Transport):
         if time_left_s() <= 0:
             raise TimeoutError
 
-    async def run_file_io(self, function: Callable[..., T], *arguments: object) -> T:
+    async def run_file_io[T](self, function: Callable[..., T], *arguments: object) -> T:
         return function(*arguments)
 
     @asynccontextmanager

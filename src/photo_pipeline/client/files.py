@@ -46,7 +46,7 @@ class FilePart(IOBasePayload):
     def __init__(self, stream: IO[bytes]) -> None:
         try:
             stream.seek(0, os.SEEK_END)
-        except (OSError, AttributeError):
+        except OSError, AttributeError:
             # A pipe or a download cannot seek. Read it into memory to learn its size.
             stream = io.BytesIO(stream.read())
             stream.seek(0, os.SEEK_END)
@@ -110,7 +110,7 @@ def _borrow(stream: IO[bytes]) -> AbstractContextManager[Any]:
     try:
         position = stream.tell()
         stream.seek(position)
-    except (OSError, AttributeError):
+    except OSError, AttributeError:
         return nullcontext(stream)
     return _BorrowedStream(stream, position)
 

@@ -7,7 +7,6 @@ Unknown fields are ignored and unknown values kept, so the service may be newer 
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Generic, TypeVar
 
 from pydantic import Field, ValidationError
 
@@ -16,9 +15,6 @@ from photo_pipeline.domain.values.tolerant_model import TolerantModel
 from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.domain.views.summary import PhotoSummary
 from photo_pipeline.domain.views.visitor import VisitorPhoto
-
-T = TypeVar("T")
-M = TypeVar("M", bound=TolerantModel)
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +32,7 @@ class Uploaded:
     ignored: tuple[tuple[str, str], ...] = ()
 
 
-class Page(TolerantModel, Generic[T], frozen=True):
+class Page[T](TolerantModel, frozen=True):
     """A page of a list; pass ``next_cursor`` as ``cursor`` for the next one."""
 
     items: list[T]
@@ -145,7 +141,7 @@ class Job(TolerantModel, frozen=True):
     ambiguous_words: tuple[str, ...] = ()  # as in a `Page`
 
 
-def parse(model: type[M], content: object) -> M:
+def parse[M: TolerantModel](model: type[M], content: object) -> M:
     try:
         return model.model_validate(content)
     except ValidationError as error:

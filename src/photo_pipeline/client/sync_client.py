@@ -6,16 +6,13 @@ in another thread would not survive a fork, and under gevent it would break Djan
 
 import inspect
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
-from typing import Any, Concatenate, ParamSpec, Self, TypeVar, cast, get_args
+from typing import Any, Concatenate, Self, cast, get_args
 
 from photo_pipeline.client.blocking_transport import BlockingClient
 from photo_pipeline.client.client import Client
 
-P = ParamSpec("P")
-T = TypeVar("T")
 
-
-def _run(call: Awaitable[T]) -> T:
+def _run[T](call: Awaitable[T]) -> T:
     """Return the result of a *call* that never suspends."""
     try:
         next(call.__await__())
@@ -37,20 +34,20 @@ def _copy_description(method: Callable[..., object], wrapper: Any) -> None:
     wrapper.__annotations__ = method.__annotations__ | {"return": signature.return_annotation}
 
 
-def _blocking(
+def _blocking[**P, T](
     method: Callable[Concatenate[Client, P], Awaitable[T]],
-) -> Callable[Concatenate["SyncClient", P], T]:
-    def call(self: "SyncClient", /, *args: P.args, **kwargs: P.kwargs) -> T:
+) -> Callable[Concatenate[SyncClient, P], T]:
+    def call(self: SyncClient, /, *args: P.args, **kwargs: P.kwargs) -> T:
         return _run(method(self._client, *args, **kwargs))
 
     _copy_description(method, call)
     return call
 
 
-def _iterating(
+def _iterating[**P, T](
     method: Callable[Concatenate[Client, P], AsyncIterator[T]],
-) -> Callable[Concatenate["SyncClient", P], Iterator[T]]:
-    def iterate(self: "SyncClient", /, *args: P.args, **kwargs: P.kwargs) -> Iterator[T]:
+) -> Callable[Concatenate[SyncClient, P], Iterator[T]]:
+    def iterate(self: SyncClient, /, *args: P.args, **kwargs: P.kwargs) -> Iterator[T]:
         items = method(self._client, *args, **kwargs)
         while True:
             try:

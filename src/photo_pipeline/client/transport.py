@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass
 from http import HTTPStatus
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from urllib.parse import quote
 
 from aiohttp import FormData, hdrs
@@ -24,8 +24,6 @@ MAX_IDLE_S: Final = 4.0
 """A request fails if a proxy closes its idle connection just then, as Varnish does after 5 s."""
 KEY_HEADER: Final = "X-API-Key"
 """A redirect to another origin must lose this header, which neither library knows as a secret."""
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -128,7 +126,7 @@ class Transport(ABC):
     async def sleep(self, seconds: float) -> None: ...
 
     @abstractmethod
-    async def run_file_io(self, function: Callable[..., T], *arguments: object) -> T:
+    async def run_file_io[T](self, function: Callable[..., T], *arguments: object) -> T:
         """Return the result of a *function* that may block on a file."""
 
 

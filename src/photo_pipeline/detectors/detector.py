@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import cache
-from typing import Any, Final, Generic, TypeVar
+from typing import Any, Final
 
 from PIL import Image
 
@@ -15,11 +15,9 @@ Facts = Mapping[str, Any]
 SCORE_DIGITS: Final = 3
 """Scores are rounded to this many digits, because further digits differ between CPUs."""
 
-M = TypeVar("M")
-
 
 @dataclass(frozen=True, slots=True)
-class Loaded(Generic[M]):
+class Loaded[M]:
     """A model that is ready to run, and the SHA-256 of its file (None for a library)."""
 
     model: M
@@ -29,7 +27,7 @@ class Loaded(Generic[M]):
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Detector(Generic[M]):
+class Detector[M]:
     """A model and the function that runs it.
 
     Bump ``version`` whenever the facts change for the same picture, model and thresholds.

@@ -43,7 +43,7 @@ class Detections:
     reports: dict[str, dict[str, Any]] = field(default_factory=dict)
     timings_ms: dict[str, float] = field(default_factory=dict)
 
-    def update(self, other: "Detections") -> None:
+    def update(self, other: Detections) -> None:
         self.facts |= other.facts
         self.reports |= other.reports
         self.timings_ms |= other.timings_ms

@@ -5,7 +5,6 @@ import signal
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import TypeVar
 
 import psutil
 
@@ -143,10 +142,7 @@ class Server:
         self.launch.pid_file.unlink(missing_ok=True)
 
 
-S = TypeVar("S", bound=Server)
-
-
-async def start_on_free_ports(
+async def start_on_free_ports[S: Server](
     kind: type[S], count: int, plan: Callable[[Sequence[int]], Launch], first_port: int = 0
 ) -> S:
     """Start a server of class *kind* with *plan* on *count* free ports.
@@ -188,7 +184,7 @@ async def _end_orphan(launch: Launch) -> None:
     """End a server that a killed run has left in this folder."""
     try:
         pid = int(launch.pid_file.read_text(encoding="ascii"))
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return
     # The pid may have been reused, but only our server has this working directory.
     orphan = find_process(pid, launch.folder)

@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from functools import cache
 from types import MappingProxyType
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from PIL import Image, ImageFile
 from PIL.JpegImagePlugin import JpegImageFile, get_sampling
@@ -45,9 +45,6 @@ JPEG_BYTES: Final = 6
 """Bytes per pixel of the largest JPEG (noise at the highest quality), with a margin."""
 
 
-E = TypeVar("E", bound=Encoding)
-
-
 class ExactEncoding(Encoding):
     """How to write graphics: WebP is lossless, PNG has a palette if its colours fit into one.
 
@@ -82,7 +79,7 @@ def like(source: bytes, encoding: Encoding, quality: SourceQuality | None = None
     return encoding.model_copy(update={"format": format_, **settings})
 
 
-def with_background_in(gamut: Gamut, encoding: E) -> E:
+def with_background_in[E: Encoding](gamut: Gamut, encoding: E) -> E:
     """Convert the background of *encoding*, which presets give in sRGB, to *gamut*."""
     return encoding.model_copy(update={"background": gamut.from_srgb(encoding.background)})
 
@@ -98,7 +95,7 @@ def _jpeg_settings(source: bytes) -> dict[str, Any]:
     }
 
 
-def no_better_than(source: bytes, encoding: E, image: Image.Image) -> E:
+def no_better_than[E: Encoding](source: bytes, encoding: E, image: Image.Image) -> E:
     """Cap the quality of *encoding* at that of the file *source*, unless a quality is set.
 
     *image* is a photograph with the pixels of *source*. A higher quality would only make the

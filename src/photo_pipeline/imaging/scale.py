@@ -139,5 +139,5 @@ def _buffer_bytes(image: Image.Image, size: tuple[int, int]) -> int:
 
 
 @cache
-def _resizer() -> "simd.Resizer":
+def _resizer() -> simd.Resizer:
     return simd.Resizer()

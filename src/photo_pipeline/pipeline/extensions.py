@@ -14,7 +14,7 @@ from functools import cache
 from importlib import import_module
 from importlib.metadata import EntryPoint, entry_points
 from types import ModuleType
-from typing import Final, TypeVar
+from typing import Final
 
 from photo_pipeline.domain.values import pipeline
 from photo_pipeline.errors import SetupError
@@ -38,8 +38,6 @@ _RESERVED: Final = (
 """Reserving a further name would stop installations whose extension has it. So the newer role
 ``search`` and the newer preset key ``on_demand`` are not listed."""
 
-T = TypeVar("T")
-
 
 def stage_names() -> tuple[str, ...]:
     """Return the names of all stages; only ``stages.load_all`` knows the order of the pipeline."""
@@ -56,7 +54,7 @@ def search_role_name() -> str:
     return "built-in-search" if find_word("search", others) else "search"
 
 
-def load(group: str, name: str, read: Callable[[ModuleType], T]) -> T:
+def load[T](group: str, name: str, read: Callable[[ModuleType], T]) -> T:
     """Import the module of a stage or subscriber, and return what *read* finds in it.
 
     Raises SetupError if the module of a package fails.

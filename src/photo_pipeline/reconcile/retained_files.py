@@ -62,7 +62,7 @@ def _skip_if_undeletable(photo: Photo, *, files: str) -> Iterator[None]:
     """Log and suppress a failure to delete the *files* of *photo*, unless all storage fails."""
     try:
         yield
-    except (StorageDownError, WrongStorageError):
+    except StorageDownError, WrongStorageError:
         raise
     except BlobUnavailableError as error:  # one undeletable file must not block the others
         log.warning("reconcile.not_erased", photo_id=photo.id, files=files, error=error.message)

@@ -6,7 +6,7 @@ import resource
 import signal
 from collections.abc import AsyncIterator, Awaitable, Coroutine, Iterable, Iterator
 from contextlib import asynccontextmanager, closing, contextmanager, suppress
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 import structlog
 
@@ -14,7 +14,6 @@ log = structlog.get_logger()
 
 _SIGNALS: Final = (signal.SIGINT, signal.SIGTERM)
 SIGNAL_EXIT_BASE: Final = 128  # the convention of shells: 128 + signal number
-_T = TypeVar("_T")
 
 MAX_OPEN_FILES: Final = 65_536
 """This is more connections than one process can serve. A higher limit would waste memory in an
@@ -96,7 +95,7 @@ async def cancel_all(*tasks: asyncio.Future[Any]) -> None:
     await asyncio.gather(*tasks, return_exceptions=True)
 
 
-async def finish_all(steps: Iterable[Awaitable[_T]]) -> list[_T]:
+async def finish_all[T](steps: Iterable[Awaitable[T]]) -> list[T]:
     """Run *steps* concurrently. Unlike ``gather``, raise an error only once all have ended."""
     results = []
     for result in await asyncio.gather(*steps, return_exceptions=True):
@@ -106,7 +105,7 @@ async def finish_all(steps: Iterable[Awaitable[_T]]) -> list[_T]:
     return results
 
 
-async def run_until(stop: asyncio.Event, work: Coroutine[Any, Any, _T]) -> _T | None:
+async def run_until[T](stop: asyncio.Event, work: Coroutine[Any, Any, T]) -> T | None:
     """Return the result of *work*; if *stop* is set first, cancel *work* and return None."""
     working = asyncio.create_task(work)
     stopping = asyncio.create_task(stop.wait())

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import Context
 from dataclasses import dataclass
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 import structlog
 
@@ -16,16 +16,14 @@ log = structlog.get_logger()
 
 MAX_BATCH: Final = 1000  # keys in one read; handling more at once would delay other tasks
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, slots=True, eq=False)
-class _Watcher(Generic[T]):
+class _Watcher[T]:
     on_value: Callable[[T | None], None]
     on_error: Callable[[Exception], None]
 
 
-class SharedPoller(Generic[T]):
+class SharedPoller[T]:
     """Calls *read* with all watched keys every *interval_s*, in one task.
 
     *read* returns the values by key, and omits unknown keys. The task runs only while a key is

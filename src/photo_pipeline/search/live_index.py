@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from concurrent.futures import Executor
 from datetime import datetime
 from functools import partial
-from typing import Never, TypeVar
+from typing import Never
 
 import structlog
 
@@ -17,8 +17,6 @@ from photo_pipeline.search.ranking import Query, Ranking
 from photo_pipeline.storage.vectors import Vectors
 
 log = structlog.get_logger()
-
-T = TypeVar("T")
 
 
 class LiveIndex:
@@ -85,5 +83,5 @@ class LiveIndex:
         applied = {**self._applied, **change_times}
         self._applied = {id_: at for id_, at in applied.items() if at >= self._since}
 
-    async def _in_thread(self, work: Callable[[], T]) -> T:
+    async def _in_thread[T](self, work: Callable[[], T]) -> T:
         return await asyncio.get_running_loop().run_in_executor(self._thread, work)

@@ -42,7 +42,7 @@ async def refuse_if_backed_up(environment: Mapping[str, str]) -> None:
     """Raise BackupError if the repository of *environment* is known to have snapshots."""
     try:
         snapshots = await Repository.from_backup_env(environment).snapshots()
-    except (SettingsError, MissingRepositoryError):  # the site has no backups
+    except SettingsError, MissingRepositoryError:  # the site has no backups
         return
     except BackupError as error:
         note(f"warning: the site starts empty, and its backups cannot be read: {error.message}")

@@ -6,7 +6,7 @@ from contextlib import AbstractAsyncContextManager, aclosing, suppress
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import PurePosixPath
-from typing import BinaryIO, Final, NamedTuple, Protocol, TypeVar
+from typing import BinaryIO, Final, NamedTuple, Protocol
 
 from photo_pipeline.domain.photo import OriginalFile, Photo, new_photo_id
 from photo_pipeline.domain.rules.sizes.on_demand import SizedPicture
@@ -37,8 +37,7 @@ for an error. So ``_stored_name`` inserts an underscore in the middle of these w
 _SIZES: Final = "size-"  # the prefix of the folders with on-demand sizes
 _RECIPE_INDEX: Final = 3  # the index of that folder among the parts of a key
 
-T = TypeVar("T")
-Fetched = AsyncGenerator[tuple[bytes, int], None]  # each chunk, with the size of the whole blob
+Fetched = AsyncGenerator[tuple[bytes, int]]  # each chunk, with the size of the whole blob
 
 LINK_VALID_S: Final = 300
 """How long a presigned URL is valid at least: enough to start a download over a slow connection. A
@@ -73,7 +72,7 @@ class Upload(Protocol):
     async def written(self) -> Written:
         """Finish all writes; return size and checksum."""
 
-    async def examine(self, look: Callable[[BinaryIO], T]) -> T:
+    async def examine[T](self, look: Callable[[BinaryIO], T]) -> T:
         """Call *look* in a thread with the bytes written so far; return its result."""
 
     async def commit(self, key: str) -> None:
@@ -92,9 +91,7 @@ class Blobs(Protocol):
     async def open(self, key: str) -> BinaryIO:
         """Open a blob as a file at offset 0, which the caller closes; raise MissingBlobError."""
 
-    def stream(
-        self, key: str, start: int = 0, stop: int | None = None
-    ) -> AsyncGenerator[bytes, None]:
+    def stream(self, key: str, start: int = 0, stop: int | None = None) -> AsyncGenerator[bytes]:
         """Yield the bytes from *start* up to, not including, *stop* (None: the end).
 
         Chunks have at most CHUNK_BYTES. A range that goes past the end of the blob is cut there.
@@ -147,7 +144,7 @@ class Blobs(Protocol):
 
     def aged(
         self, shard: str, before: datetime, after: str = ""
-    ) -> AsyncGenerator[tuple[str, list[str]], None]:
+    ) -> AsyncGenerator[tuple[str, list[str]]]:
         """Yield the id and keys of each photo in *shard*, for blobs written before *before*.
 
         The photos are sorted by id, and begin after the id *after*. Only one page is in memory.
@@ -164,7 +161,7 @@ UNLIMITED: Final = 10**18  # more free bytes than this mean no limit, as on S3
 SHARDS: Final = tuple(f"{n:02x}" for n in range(256))
 
 
-async def without_sizes(fetched: Fetched) -> AsyncGenerator[bytes, None]:
+async def without_sizes(fetched: Fetched) -> AsyncGenerator[bytes]:
     """Yield only the chunks from ``Blobs.fetch``, as ``Blobs.stream`` does."""
     async with aclosing(fetched):
         async for chunk, _ in fetched:

@@ -7,7 +7,7 @@ from contextlib import suppress
 from functools import partial
 from io import FileIO
 from pathlib import Path
-from typing import Any, BinaryIO, Final, Self, TypeVar
+from typing import Any, BinaryIO, Final, Self
 
 from photo_pipeline.storage.blobs import Written
 from photo_pipeline.storage.local.durable import write
@@ -17,8 +17,6 @@ BUFFER_BYTES: Final = 512 * 1024
 """The buffer is written when it reaches this size. A new buffer fills during that write."""
 BUFFER_CHUNKS: Final = 256
 """The buffer is also written at this many chunks, because many tiny chunks waste memory."""
-
-T = TypeVar("T")
 
 
 class BufferedUpload:
@@ -35,7 +33,7 @@ class BufferedUpload:
         self,
         *,
         create: Callable[[], FileIO],
-        commit: Callable[["BufferedUpload", str], Awaitable[None]],
+        commit: Callable[[BufferedUpload, str], Awaitable[None]],
         discard: Callable[[FileIO], None] = FileIO.close,
     ) -> None:
         self._create = create
@@ -69,13 +67,13 @@ class BufferedUpload:
             await self._flush()
         return Written(size=self._size, sha256=self._hash.hexdigest())
 
-    async def examine(self, look: Callable[[BinaryIO], T]) -> T:
+    async def examine[T](self, look: Callable[[BinaryIO], T]) -> T:
         return await self.use(partial(_examine, look))
 
     async def commit(self, key: str) -> None:
         await self._commit(self, key)
 
-    async def use(self, then: Callable[[FileIO], T]) -> T:
+    async def use[T](self, then: Callable[[FileIO], T]) -> T:
         """Finish all writes, and call *then* with the file in the same thread call."""
         await self._finish_thread_call()
         self._start_thread_call(then)
@@ -108,7 +106,7 @@ class BufferedUpload:
         self._thread_call = None
         return result
 
-    def _append(self, chunks: Sequence[bytes], then: Callable[[FileIO], T]) -> T:
+    def _append[T](self, chunks: Sequence[bytes], then: Callable[[FileIO], T]) -> T:
         with os_errors("an upload"):
             if self._file is None:
                 self._file = self._create()
@@ -123,7 +121,7 @@ def _do_nothing(_: FileIO) -> None:
     pass
 
 
-def _examine(look: Callable[[BinaryIO], T], file: FileIO) -> T:
+def _examine[T](look: Callable[[BinaryIO], T], file: FileIO) -> T:
     with os_errors("an upload"):
         reader = reopened(file)
     with reader:

@@ -1,12 +1,10 @@
 """Types for approximate results, which large libraries get because exact results are slow."""
 
 from collections.abc import Iterable
-from typing import Final, TypeVar
+from typing import Final
 
 EXACT_UP_TO: Final = 100_000
 """Libraries up to this size get exact counts and full pages. Counting this many takes 40 ms."""
-
-T = TypeVar("T")
 
 
 class Estimate(int):
@@ -15,7 +13,7 @@ class Estimate(int):
     __slots__ = ()
 
 
-class Incomplete(list[T]):
+class Incomplete[T](list[T]):
     """The results of a search that has not looked at all candidates."""
 
 

@@ -78,7 +78,7 @@ async def incomplete_files(photo: Photo, blobs: Blobs) -> dict[str, int | None]:
 
 async def all_photos(
     photos: Photos, statuses: Sequence[PhotoStatus] = tuple(PhotoStatus)
-) -> AsyncGenerator[list[Photo], None]:
+) -> AsyncGenerator[list[Photo]]:
     """Yield pages of photos, newest first, without a cursor that stays open for hours."""
     before = None
     while page := await photos.page(Selection(statuses=tuple(statuses), before=before), PAGE):
@@ -112,7 +112,7 @@ def _uploaded_original(keys: Sequence[str]) -> str:
 
 async def aged_pages(
     blobs: Blobs, shard: str, before: datetime, after: str = ""
-) -> AsyncGenerator[dict[str, list[str]], None]:
+) -> AsyncGenerator[dict[str, list[str]]]:
     """Yield pages with the keys of the blobs written before *before*, by photo id."""
     page: dict[str, list[str]] = {}
     async with aclosing(blobs.aged(shard, before, after)) as aged:

@@ -98,5 +98,5 @@ async def read_upload_record(photo_id: str, blobs: Blobs) -> UploadRecord | None
     """Return a photo's record, or None if it is missing or damaged."""
     try:
         return UploadRecord.model_validate_json(await blobs.read(upload_record_key(photo_id)))
-    except (MissingBlobError, ValueError):
+    except MissingBlobError, ValueError:
         return None

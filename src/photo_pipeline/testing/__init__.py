@@ -36,8 +36,8 @@ def photo_pipeline_options() -> Options:
 
 @pytest.fixture
 def photo_pipeline(
-    photo_pipeline_options: Options, _photo_pipeline_launcher: "Launcher"
-) -> Iterator["Service"]:
+    photo_pipeline_options: Options, _photo_pipeline_launcher: Launcher
+) -> Iterator[Service]:
     """Run a service without any photo, owner or event, for this test alone."""
     from photo_pipeline.errors import EmbeddedServerError
 
@@ -50,7 +50,7 @@ def photo_pipeline(
 
 
 @pytest.fixture(scope="session")
-def _photo_pipeline_launcher(tmp_path_factory: pytest.TempPathFactory) -> Iterator["Launcher"]:
+def _photo_pipeline_launcher(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Launcher]:
     from photo_pipeline.runtime.server_packages import FIXTURE_REMEDY, missing_server_packages
 
     if problem := missing_server_packages():

@@ -14,7 +14,7 @@ from collections.abc import AsyncIterator, Coroutine, Iterator, Mapping
 from contextlib import AsyncExitStack, asynccontextmanager, contextmanager, suppress
 from functools import partial
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from aiohttp import web
 from yarl import URL
@@ -45,8 +45,6 @@ DEFAULTS: Final = {
 _MAIN_KEY: Final = "pytest"
 _SIGNATURE_HEADERS: Final = ("content-type", "webhook-id", "webhook-timestamp", "webhook-signature")
 
-T = TypeVar("T")
-
 
 class Launcher:
     """Starts one service at a time, with its files below *folder*."""
@@ -76,7 +74,7 @@ class Launcher:
     def close(self) -> None:
         self._run(self._stack.aclose())
 
-    def _run(self, work: Coroutine[Any, Any, T]) -> T:
+    def _run[T](self, work: Coroutine[Any, Any, T]) -> T:
         future = asyncio.run_coroutine_threadsafe(work, self._loop)
         try:
             return future.result()

@@ -6,14 +6,12 @@ import threading
 from collections.abc import Coroutine, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final, TypeVar, Unpack
+from typing import Any, Final, Unpack
 
 from photo_pipeline.client import Client, OutcomeEvent, StatusDocument
 from photo_pipeline.client.arguments import UploadFields
 
 SAMPLE: Final = Path(__file__).parents[1] / "samples" / "cat-small.jpg"
-
-T = TypeVar("T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,7 +47,7 @@ class Service:
         """A client that authenticates with ``key``."""
         return Client(self.url, self.key)
 
-    def run(self, call: Coroutine[Any, Any, T]) -> T:
+    def run[T](self, call: Coroutine[Any, Any, T]) -> T:
         """Return the result of a *call* of the client, in a test that is not async."""
         return asyncio.run_coroutine_threadsafe(call, self._loop).result()
 

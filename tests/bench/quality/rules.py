@@ -121,7 +121,7 @@ def read_boxes(folder: Path) -> Mapping[Path, Boxes]:
             image = images[annotation["image_id"]]
             category = categories[annotation["category_id"]]
             sides = (image["width"], image["height"]) * 2
-            box = tuple(map(truediv, annotation["bbox"], sides))
+            box = tuple(map(truediv, annotation["bbox"], sides, strict=True))
             things = boxes[folder / image["file_name"]]
             things[category["name"]].append(box)
             if category["supercategory"] in BROADER:

@@ -59,7 +59,7 @@ class Partition:
     until_resumed: bool = True
 
     @classmethod
-    def from_seed(cls, seed: int) -> "Partition":
+    def from_seed(cls, seed: int) -> Partition:
         """Seven consecutive seeds have all combinations of cuts."""
         choices = random.Random(seed)  # noqa: S311  # reproducible
         # Elections take about 10 s. Erlang gives up on a silent node within 75 s.

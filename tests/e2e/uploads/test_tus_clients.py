@@ -63,7 +63,7 @@ class BadConnection:
     file: Path
 
     @classmethod
-    async def start(cls, fleet: Fleet, folder: Path, **environment: str) -> "BadConnection":
+    async def start(cls, fleet: Fleet, folder: Path, **environment: str) -> BadConnection:
         apis = [await fleet.start_api(environment=environment) for _ in "12"]
         proxy = CuttingProxy([api.url for api in apis], every=5 * MB)
 

@@ -347,7 +347,7 @@ async def test_consumer_recovers_after_its_queue_is_deleted(broker: Broker) -> N
         async def works_again() -> bool:
             try:
                 await broker.publisher.work(first_message(make_photo(STAGES)), trace=Trace(TRACE))
-            except (BrokerUnavailableError, UnroutableError):
+            except BrokerUnavailableError, UnroutableError:
                 return False
             return bool(broker.seen)
 

@@ -172,7 +172,7 @@ class ClusterSite:
     def apply_folder(self) -> None:
         self.cluster.run(self.cluster.commands("Change").splitlines()[0])
 
-    def restore_commands(self, lost: "ClusterSite") -> str:
+    def restore_commands(self, lost: ClusterSite) -> str:
         """Keep only the backup.env of *lost*, and return the commands that restore that site."""
         copy = shutil.copy(lost.folder / "backup.env", self.cluster.folder)
         shutil.rmtree(self.folder, ignore_errors=True)

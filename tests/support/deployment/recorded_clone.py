@@ -178,7 +178,7 @@ class RecordedClone:
         """Return what a bare ``docker compose`` would run."""
         return read_compose(folder=self.folder)["services"]
 
-    def copy_to(self, folder: Path) -> "RecordedClone":
+    def copy_to(self, folder: Path) -> RecordedClone:
         return RecordedClone(shutil.copytree(self.folder, folder, symlinks=True))
 
     def publish_release(self, origin: Path) -> None:

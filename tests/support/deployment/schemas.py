@@ -4,7 +4,6 @@ Custom resources are checked against the CustomResourceDefinitions in the folder
 files as the operators publish them. Without it, cloudcoil's packages cover KEDA and Prometheus.
 """
 
-import copy
 import json
 import os
 from collections.abc import Iterator
@@ -74,9 +73,6 @@ def _definitions(folder: str | None) -> dict[tuple[str, str], Any]:
 
 
 def _model_faults(thing: Object, model: type[pydantic.BaseModel]) -> list[str]:
-    thing = copy.deepcopy(thing)
-    # The field is from KEDA 2.17; before Python 3.14, the package ends with KEDA 2.16.
-    thing["spec"].get("fallback", {}).pop("behavior", None)
     try:
         model.model_validate_json(json.dumps(thing), strict=True, extra="forbid", by_name=False)
     except pydantic.ValidationError as error:

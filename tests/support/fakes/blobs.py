@@ -7,20 +7,18 @@ from datetime import datetime
 from hashlib import sha256
 from io import BytesIO
 from pathlib import Path
-from typing import BinaryIO, TypeVar
+from typing import BinaryIO
 
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.storage.blobs import CHUNK_BYTES, ORIGINALS, RENDITIONS, Fetched, Written
 from support.fakes.faults import FaultInjector
 
-T = TypeVar("T")
-
 
 class FakeUpload:
     """An upload in memory."""
 
-    def __init__(self, blobs: "FakeBlobs") -> None:
+    def __init__(self, blobs: FakeBlobs) -> None:
         self._blobs = blobs
         self._data = bytearray()
 
@@ -33,7 +31,7 @@ class FakeUpload:
     async def commit(self, key: str) -> None:
         await self._blobs.write(key, bytes(self._data))
 
-    async def examine(self, inspect: Callable[[BinaryIO], T]) -> T:
+    async def examine[T](self, inspect: Callable[[BinaryIO], T]) -> T:
         return inspect(BytesIO(bytes(self._data)))
 
 
@@ -75,7 +73,7 @@ class FakeBlobs:
 
     async def stream(
         self, key: str, start: int = 0, stop: int | None = None
-    ) -> AsyncGenerator[bytes, None]:
+    ) -> AsyncGenerator[bytes]:
         data = (await self.read(key))[start:stop]
         for begin in range(0, len(data), CHUNK_BYTES):
             yield data[begin : begin + CHUNK_BYTES]
@@ -110,7 +108,7 @@ class FakeBlobs:
 
     async def aged(
         self, shard: str, before: datetime, after: str = ""
-    ) -> AsyncGenerator[tuple[str, list[str]], None]:
+    ) -> AsyncGenerator[tuple[str, list[str]]]:
         found: defaultdict[str, list[str]] = defaultdict(list)
         for key in self.data:
             kind, its_shard, photo_id, *_ = (*key.split("/"), "")

@@ -30,7 +30,7 @@ class InlineExecutor:
 
     async def run_all(
         self, inputs: Mapping[str, Input], steps: Sequence[Step]
-    ) -> AsyncGenerator[Output, None]:
+    ) -> AsyncGenerator[Output]:
         available = {n: one if isinstance(one, bytes) else one.read() for n, one in inputs.items()}
         available = {n: data if n == ORIGINAL else removed(data) for n, data in available.items()}
         outcomes: list[Output | Exception] = []

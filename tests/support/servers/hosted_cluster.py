@@ -101,7 +101,7 @@ async def hosted_cluster(
         for attempt in range(1, MAX_CLUSTER_ATTEMPTS + 1):
             own_folder = folder / f"cluster-{attempt}"
             launches = [_plan_node(scripts, own_folder, host, secret) for host in rabbitmq_hosts]
-            nodes[:] = map(HostedServer, launches, rabbitmq_hosts)
+            nodes[:] = map(HostedServer, launches, rabbitmq_hosts, strict=True)
             try:
                 await _form_cluster(nodes, node_name(rabbitmq_hosts[0].address))
             except EmbeddedServerError as error:

@@ -69,7 +69,7 @@ class Space:
     @classmethod
     def on(
         cls, servers: EmbeddedServers | EmbeddedCluster | HostedCluster, *, name: str, storage: Path
-    ) -> "Space":
+    ) -> Space:
         base_url, _, query = servers.mongo_url.partition("?")
         database = f"{base_url.rsplit('/', 1)[0]}/{name}"
         return cls(

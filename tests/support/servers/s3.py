@@ -46,7 +46,7 @@ class S3Server:
         options = {"endpoint": self.endpoint, "region": REGION, "path_style": "true"}
         return f"s3://{BUCKET}/{prefix}?{urlencode(options)}"
 
-    def space(self, space: "Space") -> "Space":
+    def space(self, space: Space) -> Space:
         """Return *space* with its photos on this server."""
         folder = uuid4().hex
         environment = self.environment | {"PHOTO_STORAGE_URL": self.url(folder)}

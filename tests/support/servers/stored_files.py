@@ -14,7 +14,7 @@ class StoredObject(PurePosixPath):
     """An object in S3, with those methods of a file that tests use."""
 
     store: S3Store
-    found: "obstore.ObjectMeta"
+    found: obstore.ObjectMeta
 
     def read_bytes(self) -> bytes:
         return bytes(obstore.get(self.store, self.found["path"]).bytes())

@@ -208,7 +208,7 @@ def test_stream_colours_apply_to_an_animation() -> None:
 
 
 def test_grey_jpeg_xl_in_pq_is_tone_mapped() -> None:
-    """The file has one pixel of reference white. imagecodecs cannot write PQ on Python 3.11."""
+    """The file has one pixel of reference white."""
     data = bytes.fromhex("ff0a0010fc00458f0804010030004b12c58285241a10c0a14701")
     assert open_upright(data).getpixel((0, 0)) == pytest.approx((255, 255, 255), abs=1)
 

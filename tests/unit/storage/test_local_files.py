@@ -37,7 +37,6 @@ def fail_below(folder: Path, function: str, monkeypatch: pytest.MonkeyPatch) -> 
 
 async def test_deletion_of_inaccessible_folder_raises(blobs: FileBlobs, tmp_path: Path) -> None:
     with pytest.MonkeyPatch.context() as monkeypatch:
-        monkeypatch.setattr(Path, "exists", os.path.exists)  # as in Python 3.14
         fail_below(tmp_path / "originals", "stat", monkeypatch)
         with pytest.raises(BlobUnavailableError, match="input/output error"):
             await blobs.delete_under(FOLDER)

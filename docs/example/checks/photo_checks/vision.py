@@ -66,7 +66,7 @@ def read_words(body: bytes) -> list[str]:
     try:
         answer = json.loads(body)["choices"][0]["message"]["content"]
         return re.findall(r"\w+", answer.lower())
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         return []
 
 

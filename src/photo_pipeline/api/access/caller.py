@@ -50,7 +50,7 @@ class Caller:
     end_user: EndUser | None = None
     key_id: str | None = None
     is_banned: bool = False  # a ban of its owner has reduced the token's scopes
-    share: "Share | None" = None
+    share: Share | None = None
 
     @property
     def actor(self) -> Actor:

@@ -75,7 +75,7 @@ class PictureHashes(BaseModel, frozen=True, extra="forbid"):
     )
 
     @model_validator(mode="after")
-    def _comparable(self) -> "PictureHashes":
+    def _comparable(self) -> PictureHashes:
         if self.sha256 is None and self.hash is None:
             raise ValueError("needs sha256 or hash")
         if not BasicHashes(self.sha256, self.hash).is_distinct:

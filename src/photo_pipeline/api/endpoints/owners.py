@@ -47,7 +47,7 @@ def _parse_logo(text: Any) -> bytes:
         unpadded = "".join(encoded.split()).rstrip("=")
         padding = "=" * (-len(unpadded) % 4)  # to a multiple of four characters
         logo = b64decode(unpadded + padding, altchars=b"-_", validate=True)  # URL-safe base64 too
-    except (AttributeError, ValueError):  # AttributeError: *text* is not a string
+    except AttributeError, ValueError:  # AttributeError: *text* is not a string
         raise ValueError("must be a PNG file in base64") from None
     if len(logo) > MAX_LOGO_BYTES:
         raise ValueError(f"has {len(logo)} bytes; at most {MAX_LOGO_BYTES} are allowed")

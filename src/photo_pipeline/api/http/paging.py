@@ -4,7 +4,7 @@ import re
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from datetime import UTC, datetime, timedelta
-from typing import Annotated, Final, TypeVar
+from typing import Annotated, Final
 from urllib.parse import urlencode
 
 from aiohttp import hdrs, web
@@ -20,7 +20,6 @@ MIN_COMPRESSED_BYTES: Final = 10_000  # a smaller page fits into a few packets
 CURSOR: Final = "The `next_cursor` of the previous page."
 EXPECTED_CURSOR: Final = "the next_cursor of an earlier page"
 _PHOTO_ID: Final = "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"
-_T = TypeVar("_T")
 
 
 class PageQuery(BaseModel, extra="forbid"):
@@ -66,11 +65,11 @@ TimeCursor = Annotated[
 ]
 
 
-async def read_page(
-    read: Callable[[int], Awaitable[Sequence[_T]]],
+async def read_page[T](
+    read: Callable[[int], Awaitable[Sequence[T]]],
     limit: int,
-    cursor_of: Callable[[_T], str | None],
-) -> tuple[Sequence[_T], str | None]:
+    cursor_of: Callable[[T], str | None],
+) -> tuple[Sequence[T], str | None]:
     """Return at most *limit* entries from *read*, and the cursor of the next page, if any."""
     found = await read(limit + 1)  # the extra entry shows whether there is a next page
     next_cursor = cursor_of(found[limit - 1]) if len(found) > limit else None

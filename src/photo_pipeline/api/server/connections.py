@@ -58,7 +58,7 @@ class Connections:
                     if not data:
                         break
                     drained_bytes += len(data)
-        except (TimeoutError, OSError, web.RequestPayloadError):
+        except TimeoutError, OSError, web.RequestPayloadError:
             pass  # aiohttp closes the connection, because its request is incomplete
         finally:
             self._draining.discard(timeout)

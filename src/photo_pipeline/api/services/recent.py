@@ -4,7 +4,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable, Hashable
 from dataclasses import dataclass, field
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 from weakref import WeakValueDictionary
 
 from cachetools import LRUCache
@@ -17,8 +17,6 @@ TTL_FACTOR: Final = 20
 """Cache a result for this multiple of its query time. So the query keeps one MongoDB connection
 busy for at most a twentieth of the time, however many photos there are."""
 _MAX_ENTRIES: Final = 200  # results are small
-
-T = TypeVar("T")
 
 
 @dataclass(slots=True, weakref_slot=True)
@@ -39,7 +37,7 @@ class RecentResponses:
         # No later request can use a shared result, so it is kept only while requests wait for it.
         self._shared = WeakValueDictionary[Hashable, _Entry]()
 
-    async def get(self, key: Hashable, find: Callable[[], Awaitable[T]]) -> T:
+    async def get[T](self, key: Hashable, find: Callable[[], Awaitable[T]]) -> T:
         """Return what *find* has returned for *key* recently, or call it.
 
         Concurrent requests wait for the same call. A RetryableError is cached for as long as the
@@ -54,7 +52,7 @@ class RecentResponses:
             value: T = entry.value
             return value
 
-    async def share(self, key: Hashable, find: Callable[[], Awaitable[T]]) -> T:
+    async def share[T](self, key: Hashable, find: Callable[[], Awaitable[T]]) -> T:
         """Return the result of a call of *find* that starts after this request has arrived.
 
         Requests that arrive during a call share the next call, because the current one may be

@@ -201,6 +201,6 @@ async def _receive(body: Body) -> bytes:
         async with asyncio.timeout(STALL_S):
             with suppress(OSError), body_errors():
                 return body.read_nowait() or await body.readany()
-    except (TimeoutError, errors.StalledUploadError):
+    except TimeoutError, errors.StalledUploadError:
         raise errors.StalledChunkError("the request has stalled; resume it") from None
     return b""

@@ -132,7 +132,7 @@ def parse_metadata(value: str) -> dict[str, Any]:
         raise InvalidRequestError(
             f"metadata must be a JSON object; at character {error.pos + 1}: {error.msg}"
         ) from None
-    except (ValueError, RecursionError):  # a number with thousands of digits, or deep nesting
+    except ValueError, RecursionError:  # a number with thousands of digits, or deep nesting
         raise InvalidRequestError("metadata must be a JSON object") from None
     if not isinstance(metadata, dict):
         raise InvalidRequestError("metadata must be a JSON object")

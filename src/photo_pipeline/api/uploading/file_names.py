@@ -32,7 +32,7 @@ def extended_file_name(disposition: bytes) -> str | None:
     try:
         with warnings.catch_warnings(action="ignore"):  # aiohttp warns about each invalid header
             _, parameters = parse_content_disposition(disposition.decode("latin-1"))
-    except (LookupError, ValueError):  # the client has named a codec that fails
+    except LookupError, ValueError:  # the client has named a codec that fails
         return None
     return parameters.get("filename*")
 
@@ -52,7 +52,7 @@ def _encoded_words(name: str) -> str | None:
         return None
     try:
         return str(make_header(decode_header(name)))
-    except (HeaderParseError, LookupError, ValueError):
+    except HeaderParseError, LookupError, ValueError:
         return None
 
 

@@ -133,7 +133,7 @@ async def _accept_once(
         claimed = await keys.claim(key, fingerprint, new_id.value, sender.name)
         photo_id = replace(new_id, value=claimed, allows_replay=True)
         return await accept(arrival, sender, form, file, photo_id)
-    except (errors.QuotaExceededError, errors.DailyLimitError):
+    except errors.QuotaExceededError, errors.DailyLimitError:
         # A concurrent attempt of this same upload may have filled the quota.
         if earlier_photo := await _find_accepted(services, key, fingerprint, sender):
             return replay(services, earlier_photo)

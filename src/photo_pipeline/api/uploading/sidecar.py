@@ -26,7 +26,7 @@ _READERS: Final = {**xmp.READERS, **dict.fromkeys((TAKEN_AT, DIGITIZED_AT), pars
 def load_sidecar(text: str) -> Mapping[str, Any]:
     try:
         fields = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         fields = None
     if not isinstance(fields, dict):
         raise InvalidRequestError('sidecar must be a JSON object, such as {"title": "Harbour"}')

@@ -5,7 +5,7 @@ import re
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from contextlib import asynccontextmanager
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from photo_pipeline.client import (
     BusyError,
@@ -24,7 +24,6 @@ _CREDENTIALS: Final = re.compile(r"^(?P<scheme>\w+://)?.*@", re.DOTALL)
 
 Headers = Mapping[str, str] | None
 Json = dict[str, Any]
-_T = TypeVar("_T")
 
 
 @asynccontextmanager
@@ -57,12 +56,12 @@ def shown_url(url: str) -> str:
         return _CREDENTIALS.sub(r"\g<scheme>", url)
 
 
-async def with_retries(call: Callable[[], Awaitable[_T]]) -> _T:
+async def with_retries[T](call: Callable[[], Awaitable[T]]) -> T:
     """Return the result of *call*; retry while the service restarts."""
     for failures in range(1, MAX_RETRIES + 1):
         try:
             return await call()
-        except (UnreachableError, BusyError):
+        except UnreachableError, BusyError:
             await asyncio.sleep(backoff_s(failures))
     return await call()  # the last try may raise
 

@@ -178,7 +178,7 @@ def _confirms(console: Console, question: str) -> bool:
     print_message(console, f"{question} [y/N]")
     try:
         return input().strip().casefold() in ("y", "yes")
-    except (EOFError, KeyboardInterrupt):
+    except EOFError, KeyboardInterrupt:
         return False
 
 

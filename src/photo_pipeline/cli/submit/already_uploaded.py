@@ -106,7 +106,7 @@ class UploadedPhotos:
                 return
 
     def _assign_best(
-        self, matches: Sequence["_Match"], source: Source, notify: Callable[[str], None]
+        self, matches: Sequence[_Match], source: Source, notify: Callable[[str], None]
     ) -> str | None:
         """Assign the best usable photo among *matches* to *source*, and return its id."""
         for match in sorted(matches, key=lambda each: each.rank, reverse=True):
@@ -132,7 +132,7 @@ class UploadedPhotos:
             return list(page.get("items", ()))
         except BusyError:
             raise
-        except (RefusedError, UnexpectedAnswerError):  # the key may lack the scope `read`
+        except RefusedError, UnexpectedAnswerError:  # the key may lack the scope `read`
             self._can_search = False
             return ()
 

@@ -254,7 +254,7 @@ async def with_preset(service: client.Client, options: SubmitOptions) -> SubmitO
     try:
         response = await service.call("GET", "presets")
         presets = {each["name"]: each for each in response["presets"]}
-    except (client.RefusedError, client.UnexpectedAnswerError, KeyError):
+    except client.RefusedError, client.UnexpectedAnswerError, KeyError:
         return options
     fields = dict(options.fields)
     default = next((name for name, preset in presets.items() if preset["default"]), "")

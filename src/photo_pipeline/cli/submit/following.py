@@ -30,7 +30,7 @@ async def follow(service: Client, photo_id: str, report: Report) -> StatusDocume
         began = now()
         try:
             document = await service.status(photo_id, wait_s=wait_s)
-        except (UnreachableError, BusyError):
+        except UnreachableError, BusyError:
             failures += 1
             if failures > MAX_RETRIES:
                 raise

@@ -100,6 +100,6 @@ def read_records(path: Path) -> Iterator[Record]:
 def _parse(line: bytes) -> Record | None:
     try:
         record = json.loads(line) if line.endswith(b"\n") else None
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return record if isinstance(record, dict) and isinstance(record.get(SOURCE), str) else None

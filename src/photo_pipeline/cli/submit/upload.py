@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from hashlib import sha256 as sha256_of
 from pathlib import Path
-from typing import Final, NamedTuple, TypeVar
+from typing import Final, NamedTuple
 from uuid import uuid4
 
 from photo_pipeline.cli.submit.already_uploaded import UploadedPhotos, own_metadata
@@ -61,7 +61,6 @@ _ENDINGS: Final = {
     NotReplacedError: Ending.FAILED,
     FetchError: Ending.UNREADABLE,
 }
-_T = TypeVar("_T")
 
 
 @dataclass(frozen=True, slots=True)
@@ -310,9 +309,9 @@ async def refresh(
     return changed
 
 
-async def _with_retries(
-    attempt: Callable[[], Awaitable[_T]], report: Report, max_tries: int
-) -> tuple[_T, float]:
+async def _with_retries[T](
+    attempt: Callable[[], Awaitable[T]], report: Report, max_tries: int
+) -> tuple[T, float]:
     """Return the result of the first *attempt* that succeeds, and its duration in seconds."""
     tries = 0
     while True:

@@ -79,6 +79,6 @@ def read_file(path: Path) -> tuple[bytes, str]:
 def missing_runtime() -> ModelProblem | None:
     try:
         found = find_spec("onnxruntime")
-    except (ImportError, ValueError):  # an import hook, or an incomplete module
+    except ImportError, ValueError:  # an import hook, or an incomplete module
         found = None
     return None if found else ModelProblem.NOT_INSTALLED

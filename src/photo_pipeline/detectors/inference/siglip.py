@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -46,8 +46,6 @@ DIMENSIONS: Final = WIDTH
 LOGIT_SCALE, LOGIT_BIAS = 112.6689, -16.771725  # learned with the model
 PADDING, END_OF_TEXT = 0, 1  # token ids
 
-Scores = TypeVar("Scores", float, Array)
-
 
 class TextModel(NamedTuple):
     """The loaded parts of the text model."""
@@ -79,7 +77,7 @@ class _Latest:
 _LATEST: Final = _Latest()  # the last picture that ``picture_vectors`` has seen, and its result
 
 
-def logit(cosine: Scores) -> Scores:
+def logit[Scores: (float, Array)](cosine: Scores) -> Scores:
     """Return the model's score for the *cosine* of a picture and a text; -5 is a good match."""
     return cosine * LOGIT_SCALE + LOGIT_BIAS
 

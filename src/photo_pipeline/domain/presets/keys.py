@@ -8,10 +8,9 @@ from pydantic.fields import FieldInfo
 
 from photo_pipeline.runtime.text.validation import models_in
 
-T = TypeVar("T")
-
 _INTERNAL: Final = "internal"
 
+T = TypeVar("T")  # pydantic would treat a `type` statement as a schema of its own
 Internal = Annotated[T, _INTERNAL]
 """Marks a parameter that the service sets itself. Error messages and the manual omit it.
 

@@ -41,7 +41,7 @@ class Bounds(NamedTuple):
     width: float = inf
     height: float = inf
 
-    def fits_into(self, other: "Bounds") -> bool:
+    def fits_into(self, other: Bounds) -> bool:
         return self.width <= other.width and self.height <= other.height
 
 

@@ -49,7 +49,7 @@ class Reports:
     entries: tuple[TimelineEntry, ...] = ()
     count: int = 0
 
-    def __add__(self, later: "Reports") -> "Reports":
+    def __add__(self, later: Reports) -> Reports:
         return Reports(self.entries + later.entries, self.count + later.count)
 
     @property

@@ -47,10 +47,10 @@ class Claim(BaseModel, frozen=True, extra="ignore"):
         """A value that the claims of a job and of its repetitions have in common."""
         return self.repeats or self.job or self.party
 
-    def is_from_party_of(self, other: "Claim") -> bool:
+    def is_from_party_of(self, other: Claim) -> bool:
         return (self.job, self.by_owner) == (other.job, other.by_owner)
 
-    def is_repeated_by(self, other: "Claim") -> bool:
+    def is_repeated_by(self, other: Claim) -> bool:
         return self.series == other.series and self.at < other.at
 
 

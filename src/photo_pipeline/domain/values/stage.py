@@ -4,7 +4,7 @@ import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
-from typing import Any, Final, Generic, TypeVar, cast
+from typing import Any, Final, cast
 
 from pydantic import BaseModel
 from pydantic_core import to_jsonable_python
@@ -55,8 +55,6 @@ CREDENTIALS: Final = "credentials"
 class Parameters(BaseModel, frozen=True, extra="forbid"):
     """Base class of a stage's parameters: frozen, serializable to JSON, without unknown keys."""
 
-
-P = TypeVar("P", bound=Parameters)
 
 Box = tuple[float, float, float, float]
 """Left, top, width and height, as fractions of the displayed picture."""
@@ -177,7 +175,7 @@ class Output:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Stage(Generic[P]):
+class Stage[P: Parameters]:
     """A pure function from pictures to pictures, and what the pipeline must know about it.
 
     ``version``, ``parameters``, ``transform`` and ``reads`` are required. The stage's name is that

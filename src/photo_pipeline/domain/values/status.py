@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from enum import StrEnum
-from typing import Final, TypeVar
+from typing import Final
 
 
 class PhotoStatus(StrEnum):
@@ -125,11 +125,9 @@ TERMINAL_EVENTS: Final = VERDICT_EVENTS | {
 }
 """Events that end a run, and the decisions of moderators."""
 
-_Status = TypeVar("_Status", PhotoStatus, StageStatus)
 
-
-def sources(
-    transitions: Mapping[_Status, frozenset[_Status]], target: _Status
-) -> tuple[_Status, ...]:
+def sources[Status: (PhotoStatus, StageStatus)](
+    transitions: Mapping[Status, frozenset[Status]], target: Status
+) -> tuple[Status, ...]:
     """Return the statuses that may change to *target*."""
     return tuple(source for source, targets in transitions.items() if target in targets)

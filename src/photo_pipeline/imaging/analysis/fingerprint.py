@@ -237,7 +237,9 @@ def _crop_axes(centres: _Numbers, radii: _Numbers) -> list[_CropAxis]:
     angles = (offsets + radius) * np.pi / (2 * radius)  # from 0 to pi across the crop
     cosines = np.cos(np.outer(np.arange(LOW), angles))  # one row for each frequency
     weights = cosines * coverage
-    return [_CropAxis(indices[crop], weights[:, crop]) for crop in map(slice, starts, ends)]
+    return [
+        _CropAxis(indices[crop], weights[:, crop]) for crop in map(slice, starts, ends, strict=True)
+    ]
 
 
 def _resized(luma: Image.Image, width: int, height: int) -> _Pixels:

@@ -41,7 +41,7 @@ def dominant_colours(image: Image.Image, visible: Image.Image | None, count: int
     means = np.array([cluster.mean(0) for cluster in clusters])
     codes = [f"#{bytes(levels).hex()}" for levels in from_lab(means)]
     shares = [len(cluster) / len(pixels) for cluster in clusters]
-    return list(map(Colour, codes, shares, colour_names(means)))
+    return list(map(Colour, codes, shares, colour_names(means), strict=True))
 
 
 def _merge_similar(clusters: list[Lab]) -> list[Lab]:

@@ -98,11 +98,11 @@ class Reference:
             self._cache[key] = averaged(self.image, boxes, wanted.width, background, part)
         return self._cache[key]
 
-    def resampled(self, region: Box, size: tuple[int, int]) -> "Reference":
+    def resampled(self, region: Box, size: tuple[int, int]) -> Reference:
         """Return *region*, resampled to *size*, as a reference."""
         return Reference(shrink(self.image, size, self._area(region)))
 
-    def written(self, background: str) -> "Made":
+    def written(self, background: str) -> Made:
         """Encode the picture as the control JPEG, and return it with the picture as reference."""
         image = on_background(self.image, background)
         out = io.BytesIO()

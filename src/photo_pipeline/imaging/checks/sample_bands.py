@@ -40,7 +40,7 @@ class Bands(NamedTuple):
     width: int
     spans: tuple[tuple[float, float], ...]
 
-    def at_least(self, height: float) -> "Bands":
+    def at_least(self, height: float) -> Bands:
         """Return the same bands, each enlarged to *height* if it is thinner."""
         spans = []
         for top, bottom in self.spans:

@@ -204,7 +204,9 @@ def _aperture(content: bytes, size: tuple[int, int]) -> tuple[int, int, int, int
     denominators = numbers[1::2]
     if not all(denominators):
         return None
-    width, height, right_of_centre, below_centre = map(Fraction, numerators, denominators)
+    width, height, right_of_centre, below_centre = map(
+        Fraction, numerators, denominators, strict=True
+    )
     full_width, full_height = size
     left = floor(right_of_centre + Fraction(full_width - width, 2))
     top = floor(below_centre + Fraction(full_height - height, 2))

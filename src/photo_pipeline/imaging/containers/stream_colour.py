@@ -40,7 +40,7 @@ def read_av1_depth(data: Data) -> int:
     return 8
 
 
-def _find_stream_header(data: Data) -> tuple[bytes, "_Bits"]:
+def _find_stream_header(data: Data) -> tuple[bytes, _Bits]:
     """Return the kind of the codec's box, and the header of the main picture or its first tile."""
     metas, _ = heif_picture.read_metas(data)
     boxes = heif_picture.boxes_by_kind(data, metas[-1])

@@ -53,7 +53,7 @@ def _assertion(box: Content) -> Any:
     """Return the value in *box*, or None if it is unreadable: a later box may have the AI label."""
     try:
         return box.value()
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
 
 

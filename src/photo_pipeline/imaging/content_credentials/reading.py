@@ -85,7 +85,7 @@ def _read_with_timeout(data: bytes, store: bytes) -> dict[str, Any]:
 def _read(data: bytes, store: bytes) -> dict[str, Any]:
     try:
         import c2pa  # noqa: PLC0415  # takes 0.1 s, and most photos have no manifest
-    except (ImportError, OSError):
+    except ImportError, OSError:
         return unreadable(NO_LIBRARY)
     try:
         context = _context(_trust_list)

@@ -119,7 +119,7 @@ def _transform(profile: bytes, mode: str, gamut: Gamut) -> ImageCms.ImageCmsTran
             ImageCms.Intent.RELATIVE_COLORIMETRIC,
             ImageCms.Flags.BLACKPOINTCOMPENSATION,
         )
-    except (ImageCms.PyCMSError, OSError, KeyError, TypeError, ValueError):
+    except ImageCms.PyCMSError, OSError, KeyError, TypeError, ValueError:
         raise_if_out_of_memory()
         return BROKEN
     return NOTHING_TO_DO if _is_identity(transform) else transform

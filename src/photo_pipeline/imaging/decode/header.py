@@ -5,7 +5,7 @@ import re
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from importlib import import_module
-from typing import IO, BinaryIO, Final, TypeVar, cast
+from typing import IO, BinaryIO, Final, cast
 
 from PIL import Image
 from PIL.ImageFile import ImageFile
@@ -26,8 +26,6 @@ from photo_pipeline.imaging.decode.readers.png import open_png
 from photo_pipeline.imaging.decode.readers.profiles import add_camera_profile, add_profile
 from photo_pipeline.imaging.decode.readers.tiff import open_any_tiff
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, check_format, sniff
-
-HeaderT = TypeVar("HeaderT", bound=Image.Image)
 
 
 def _lazy(module: str, name: str) -> Callable[[IO[bytes]], ImageFile]:
@@ -77,7 +75,7 @@ def only_our_errors() -> Iterator[None]:
     """
     try:
         yield
-    except (MemoryError, ImportError, errors.PhotoPipelineError):
+    except MemoryError, ImportError, errors.PhotoPipelineError:
         raise
     except (Image.DecompressionBombError, Image.DecompressionBombWarning) as exc:
         msg = f"A frame or tile of the image has more than {Image.MAX_IMAGE_PIXELS} pixels."
@@ -102,7 +100,7 @@ def open_header(source: BinaryIO, max_pixels: int | None) -> tuple[str, ImageFil
     return name, image
 
 
-def read_header(
+def read_header[HeaderT: Image.Image](
     source: BinaryIO,
     max_pixels: int | None,
     readers: Mapping[str, Callable[[IO[bytes]], HeaderT]],

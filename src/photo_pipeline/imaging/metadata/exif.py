@@ -283,7 +283,7 @@ def _numbers(type_: int, text: str) -> tuple[int, ...]:
     try:
         numbers = tuple(map(int, parts))
         struct.pack(_NUMBER_FORMATS[type_], *numbers)  # checks their count and range
-    except (ValueError, struct.error):
+    except ValueError, struct.error:
         return ()
     if type_ != RATIONAL:
         return numbers

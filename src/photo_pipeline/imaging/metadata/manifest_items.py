@@ -43,7 +43,7 @@ def manifest_items(store: bytes) -> Iterator[Item]:
         yield from islice(items, MAX_ITEMS)
         if next(items, None):  # there are more than MAX_ITEMS
             yield Item(Group.UNKNOWN)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         yield Item(Group.UNKNOWN)
 
 

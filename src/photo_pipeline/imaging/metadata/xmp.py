@@ -280,7 +280,7 @@ def read_packet(data: bytes) -> Packet:
     packet_bytes = _without_padding(data)[:MAX_XMP_BYTES]
     try:
         parser.Parse(_as_utf8(packet_bytes), True)  # noqa: FBT003  # C function
-    except (expat.ExpatError, _Refused, LookupError, ValueError):
+    except expat.ExpatError, _Refused, LookupError, ValueError:
         # expat raises LookupError for an unknown encoding, and ValueError for a multi-byte one.
         is_damaged = True
     return Packet(collector.values, is_damaged)

@@ -44,7 +44,7 @@ class Framed:
         return min(self.region) < 0
 
     @property
-    def photo(self) -> "Framed":
+    def photo(self) -> Framed:
         """The plan without the padding around the photo."""
         if not self.is_on_ground:
             return self

@@ -22,7 +22,7 @@ from photo_pipeline.imaging.encode import Fields, encode
 class Drawn(Strips):
     """The strips of a JPEG together with changed rows that are not encoded yet."""
 
-    rows_drawn: "McuRows"
+    rows_drawn: McuRows
 
     @property
     def drawn(self) -> range:

@@ -88,7 +88,7 @@ def text_shape(
 
 
 @lru_cache(maxsize=CACHED_MARKS)
-def logo_shape(logo: "Logo", box: Point, angle: float) -> Shape:
+def logo_shape(logo: Logo, box: Point, angle: float) -> Shape:
     """Draw *logo* like ``text_shape``; a small one is enlarged."""
     width, height = logo.picture.size
     halo = HALO_WIDTH_SHARE * min(width, height)

@@ -45,7 +45,7 @@ async def consuming(
     writable: Writable,
     usable: Usable | None = None,
     declarations: Declarations | None = None,
-) -> AsyncIterator["Consumer"]:
+) -> AsyncIterator[Consumer]:
     """Consume *queue* while the block runs, and drain at its end.
 
     A draining consumer takes no new deliveries, and lets those in progress finish within the grace

@@ -87,7 +87,7 @@ class DeadLetterQueues:
 
 async def _read(
     channel: AbstractChannel, queue_name: str
-) -> AsyncGenerator[AbstractIncomingMessage, None]:
+) -> AsyncGenerator[AbstractIncomingMessage]:
     """Yield all messages of a queue. The caller must not settle any before it stops reading.
 
     A consumer gets messages much faster than ``get``, but cannot tell that the queue is empty. So

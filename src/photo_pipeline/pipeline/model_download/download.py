@@ -203,7 +203,7 @@ def _report(model: HubModel, failure: DownloadError) -> None:
     log.warning("model.download_failed", **_log_fields(model), **fields)
 
 
-async def _download_with_retry(model: HubModel, bars: "Progress | None") -> DownloadError | None:
+async def _download_with_retry(model: HubModel, bars: Progress | None) -> DownloadError | None:
     """Download *model*; if the hub's rate limit ends soon, wait for that and try once more.
 
     Giving up at once would leave photos without their results, and make builds fail.
@@ -231,7 +231,7 @@ async def _wait_for_file(model: HubModel, seconds: float) -> None:
                 await asyncio.sleep(POLL_INTERVAL_S if is_missing else REHASH_INTERVAL_S)
 
 
-async def _download_if_missing(model: HubModel, bars: "Progress | None") -> DownloadError | None:
+async def _download_if_missing(model: HubModel, bars: Progress | None) -> DownloadError | None:
     """Return the reason if *model* is missing and cannot be downloaded."""
     problem = await asyncio.to_thread(verification_problem, model)
     lacks_runtime = problem is ModelProblem.NOT_INSTALLED  # the model could not run anyway

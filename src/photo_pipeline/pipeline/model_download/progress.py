@@ -20,7 +20,7 @@ LOG_INTERVAL_S: Final = 10.0
 
 
 @contextmanager
-def progress_bars() -> Iterator["Progress | None"]:
+def progress_bars() -> Iterator[Progress | None]:
     """Yield a display for bars on standard error, or None if that is not a terminal."""
     from rich import console, progress  # noqa: PLC0415  # only commands show bars
 
@@ -40,7 +40,7 @@ def progress_bars() -> Iterator["Progress | None"]:
         yield bars
 
 
-async def report_progress(model: HubModel, bars: "Progress | None") -> None:
+async def report_progress(model: HubModel, bars: Progress | None) -> None:
     """Report how much of *model* has arrived, until cancelled.
 
     It watches the partial file, so it also shows the progress of another process.

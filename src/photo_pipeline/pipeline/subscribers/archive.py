@@ -44,7 +44,7 @@ MAX_COPYING_MIB: Final = 12
 """Limits the files that are copied at a time, and so the memory and the temporary files. A larger
 file takes the whole budget, and a file of less than 1 MiB takes nothing."""
 
-Bytes = AsyncGenerator[bytes, None]
+Bytes = AsyncGenerator[bytes]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -126,7 +126,7 @@ class Archive:
                 break
             try:
                 copied_files = await self._keep_all(event, photo)
-            except (MissingBlobError, ArchiveCorruptError):
+            except MissingBlobError, ArchiveCorruptError:
                 # A deletion or another run may have removed the files meanwhile, or stored them
                 # under other keys. So try again, unless the photo has not changed.
                 previous_state = photo

@@ -1,7 +1,7 @@
 """Decide which IP addresses a webhook may reach: public ones, and networks of the operator.
 
-This module has its own tables, because ``ipaddress``'s ``is_global`` differs between Python 3.11
-and 3.13. Both versions also count multicast, NAT64 and site-local addresses as global.
+This module has its own tables, because ``ipaddress``'s ``is_global`` counts multicast, NAT64 and
+site-local addresses as global.
 """
 
 from collections.abc import Sequence

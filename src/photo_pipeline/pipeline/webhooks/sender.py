@@ -83,7 +83,7 @@ async def open_sender(
     *,
     timeout_s: float = TIMEOUT_S,
     resolver: AbstractResolver | None = None,
-) -> AsyncIterator["HttpSender"]:
+) -> AsyncIterator[HttpSender]:
     """Yield a client that reaches public addresses and the *allowed* networks only."""
     checked = _CheckedResolver(resolver or aiohttp.DefaultResolver(), allowed)
     try:

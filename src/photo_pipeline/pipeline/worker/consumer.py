@@ -201,9 +201,7 @@ class StageConsumer:
         later_stages = takewhile(lambda stage: stage in runnable_stages, attempt.message.remaining)
         return [self.name, *later_stages]
 
-    async def _next(
-        self, run: AsyncGenerator[Results, None], attempt: Attempt, *, last: bool
-    ) -> Results:
+    async def _next(self, run: AsyncGenerator[Results], attempt: Attempt, *, last: bool) -> Results:
         """Return the results of the next stage; save earlier progress if it is slow or fails.
 
         While the *last* stage runs, store the files of earlier stages, so that they add no latency.

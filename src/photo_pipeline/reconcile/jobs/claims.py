@@ -92,7 +92,7 @@ def set_private(photos: Photos, owners: MongoOwners, outbox: Outbox, *, private:
     async def switch(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
         try:
             result = await update_even_in_trash(photos, active.id, partial(decide, job))
-        except (UnknownPhotoError, PhotoDeletedError):
+        except UnknownPhotoError, PhotoDeletedError:
             return SKIPPED
         if result.applied:
             log.info("photo.edited", photo_id=active.id, fields=["private"], job=job.id)

@@ -39,7 +39,7 @@ class RejectCopies:
             return SKIPPED
         try:
             result = await self._reject_or_report(job, job.rejection, active.id)
-        except (UnknownPhotoError, PhotoDeletedError):
+        except UnknownPhotoError, PhotoDeletedError:
             return SKIPPED
         if result.applied:
             log.info("copy.handled", photo_id=active.id, job=job.id)

@@ -53,7 +53,7 @@ class EmptyTrash:
             return PhotoResult(Result.SKIPPED, kept_by=restores)
         try:
             return await self._empty(photo)
-        except (StorageDownError, WrongStorageError):
+        except StorageDownError, WrongStorageError:
             raise
         except BlobUnavailableError as error:  # one undeletable file must not block the others
             return PhotoResult(Result.FAILED, error.message)

@@ -6,11 +6,9 @@ some configurations even despite ``no-store``.
 """
 
 from dataclasses import dataclass, replace
-from typing import Final, Self, TypeVar
+from typing import Final, Self
 
 from aiohttp import hdrs, web
-
-Response = TypeVar("Response", bound=web.StreamResponse)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,7 +58,7 @@ PRIVATE_NO_STORE: Final = CachePolicy(store=False)
 _HAS_POLICY: Final = web.ResponseKey("has_cache_policy", bool)
 
 
-def with_policy(response: Response, policy: CachePolicy) -> Response:
+def with_policy[Response: web.StreamResponse](response: Response, policy: CachePolicy) -> Response:
     response.headers[hdrs.CACHE_CONTROL] = policy.header
     response[_HAS_POLICY] = True
     return response

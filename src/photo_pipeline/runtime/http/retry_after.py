@@ -12,7 +12,7 @@ def retry_after_s(value: str | None, now: datetime | None = None) -> float | Non
         return float(value)
     try:
         at = parsedate_to_datetime(value)
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     if at.tzinfo is None:
         at = at.replace(tzinfo=UTC)

@@ -46,15 +46,12 @@ _RESTRICTIONS: Final[Mapping[str, Callable[[str], bool]]] = {
 A back end may append ``public=true`` to a visitor's query, which must not be able to lift it.
 """
 
-Model = TypeVar("Model", bound=BaseModel)
-T = TypeVar("T")
 
-
-def read_query(request: web.Request, model: type[Model]) -> Model:
+def read_query[Model: BaseModel](request: web.Request, model: type[Model]) -> Model:
     return parse_query(request.query.items(), model)
 
 
-def parse_query(
+def parse_query[Model: BaseModel](
     parameters: Iterable[tuple[str, str]], model: type[Model], *, exact: bool = False
 ) -> Model:
     """Parse names and values of a query as *model*, or raise InvalidRequestError.
@@ -166,7 +163,9 @@ def _parse_wildcard_parameter(wildcard: str, raw: str, value: str) -> tuple[str,
     return name, value
 
 
-async def read_body(request: web.Request, model: type[Model], *, limit: int = BODY_BYTES) -> Model:
+async def read_body[Model: BaseModel](
+    request: web.Request, model: type[Model], *, limit: int = BODY_BYTES
+) -> Model:
     """Parse the JSON body, of at most *limit* bytes, as *model*; an empty body counts as ``{}``.
 
     If *model* has the field ``private``, any true value in the body or the query sets it.
@@ -228,6 +227,7 @@ def splitting(limit: int) -> BeforeValidator:
     return BeforeValidator(split)
 
 
+T = TypeVar("T")  # pydantic would treat a `type` statement as a schema of its own
 Several = Annotated[tuple[T, ...], splitting(MAX_VALUES)]
 """The values of a repeated parameter, or of a list such as ``done,failed``."""
 

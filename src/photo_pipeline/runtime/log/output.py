@@ -33,7 +33,7 @@ class LogOutput:
         self._poll = select.poll()
         try:
             self._descriptor, self._may_block = _reopen(stream.fileno())
-        except (OSError, ValueError):  # a stream without a descriptor, as in tests
+        except OSError, ValueError:  # a stream without a descriptor, as in tests
             self._descriptor = -1
         else:
             self._poll.register(self._descriptor, select.POLLOUT)

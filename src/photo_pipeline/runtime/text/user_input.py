@@ -366,5 +366,5 @@ def parse_times(text: str) -> tuple[datetime, datetime]:
             length = timedelta(milliseconds=1)
         begin = begin.astimezone(UTC) if begin.tzinfo else begin.replace(tzinfo=UTC)
         return begin, begin + length
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         raise ValueError(_EXPECTED_TIME) from None

@@ -33,7 +33,7 @@ class MoveProgress(BaseModel, frozen=True):
         """Return the progress, or None unless a move to *destination* is unfinished."""
         try:
             progress = cls.model_validate_json((volume / PROGRESS_FILE).read_bytes())
-        except (FileNotFoundError, ValidationError):
+        except FileNotFoundError, ValidationError:
             return None
         return progress if progress.destination == destination else None
 

@@ -13,7 +13,6 @@ from photo_pipeline.storage.blobs import (
     RECOVERY_RECORDS,
     Blobs,
     Fetched,
-    T,
     Upload,
     Written,
 )
@@ -51,7 +50,7 @@ class _ConfirmedUpload:
     async def written(self) -> Written:
         return await self.upload.written()
 
-    async def examine(self, look: Callable[[BinaryIO], T]) -> T:
+    async def examine[T](self, look: Callable[[BinaryIO], T]) -> T:
         return await self.upload.examine(look)
 
     async def commit(self, key: str) -> None:
@@ -106,7 +105,7 @@ class ConfirmedBlobs:
 
     async def stream(
         self, key: str, start: int = 0, stop: int | None = None
-    ) -> AsyncGenerator[bytes, None]:
+    ) -> AsyncGenerator[bytes]:
         async with self._reading(), aclosing(self._blobs.stream(key, start, stop)) as chunks:
             async for chunk in chunks:
                 yield chunk
@@ -198,7 +197,7 @@ class ConfirmedBlobs:
 
     async def aged(
         self, shard: str, before: datetime, after: str = ""
-    ) -> AsyncGenerator[tuple[str, list[str]], None]:
+    ) -> AsyncGenerator[tuple[str, list[str]]]:
         await self._identity.refresh()
         async for photo_id, keys in self._blobs.aged(shard, before, after):
             yield photo_id, keys

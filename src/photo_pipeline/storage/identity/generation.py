@@ -38,12 +38,12 @@ class Generation:
         return cls(int(found["number"]), found["id"]) if found else None
 
     @classmethod
-    def after(cls, earlier: Iterable["Generation | None"]) -> Self:
+    def after(cls, earlier: Iterable[Generation | None]) -> Self:
         """Return a new generation that supersedes all the *earlier* ones."""
         highest = max((each.number for each in earlier if each), default=0)
         return cls(highest + 1, uuid4().hex)
 
-    def supersedes(self, other: "Generation") -> bool:
+    def supersedes(self, other: Generation) -> bool:
         """Return whether this generation, read from a storage or a snapshot, replaces *other*.
 
         Of two rivals with the same number, the one that has reached the storage or the repository

@@ -60,9 +60,7 @@ class FileBlobs:
         with _reading(key):
             return await asyncio.to_thread(self._path(key).open, "rb", buffering=0)
 
-    def stream(
-        self, key: str, start: int = 0, stop: int | None = None
-    ) -> AsyncGenerator[bytes, None]:
+    def stream(self, key: str, start: int = 0, stop: int | None = None) -> AsyncGenerator[bytes]:
         return without_sizes(self.fetch(key, start, stop))
 
     async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
@@ -140,7 +138,7 @@ class FileBlobs:
 
     async def aged(
         self, shard: str, before: datetime, after: str = ""
-    ) -> AsyncGenerator[tuple[str, list[str]], None]:
+    ) -> AsyncGenerator[tuple[str, list[str]]]:
         """Yield each photo id beyond *after*, with the keys of its files older than *before*."""
         folders = [self._root / kind / shard for kind in (ORIGINALS, RENDITIONS)]
         with os_errors(f"shard {shard}"):
@@ -239,10 +237,10 @@ def _remove_tree(folder: Path) -> None:
 
 
 def _exists(path: Path) -> bool:
-    """Return whether *path* exists, or raise OSError. In Python 3.14, ``exists`` hides errors."""
+    """Return whether *path* exists, or raise OSError. ``Path.exists`` hides errors."""
     try:
         path.stat()
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return False
     return True
 

@@ -2,14 +2,12 @@
 
 import asyncio
 from collections.abc import Callable, Sequence
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 MAX_CALLS: Final = 8  # they run in turn, so on a slow disk the last one waits for the others
 
-T = TypeVar("T")
 
-
-class ThreadBatches(Generic[T]):
+class ThreadBatches[T]:
     """Batches the calls of one iteration of the event loop.
 
     Waking a thread costs more CPU time than reading a cached picture. Such reads often come in the
@@ -40,7 +38,7 @@ class ThreadBatches(Generic[T]):
         return await asyncio.get_running_loop().run_in_executor(None, _call_all, calls)
 
 
-def _call_all(calls: Sequence[Callable[[], T]]) -> list[T | Exception]:
+def _call_all[T](calls: Sequence[Callable[[], T]]) -> list[T | Exception]:
     results: list[T | Exception] = []
     for function in calls:
         try:

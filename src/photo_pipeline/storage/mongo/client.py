@@ -72,7 +72,7 @@ def mongo_errors() -> Iterator[None]:
     """
     try:
         yield
-    except (WriteError, DocumentTooLarge):
+    except WriteError, DocumentTooLarge:
         raise
     except OperationFailure as error:
         if error.code in _DOCUMENT_ERROR_CODES:
@@ -288,7 +288,7 @@ def _connect(url: str) -> AsyncIOMotorClient[Document]:
             read_preference=ReadPreference.PRIMARY,
             appname="photo-pipeline",
         )
-    except (ConfigurationError, InvalidURI, ValueError):
+    except ConfigurationError, InvalidURI, ValueError:
         # Leave out the driver's message, which may quote the password.
         raise SettingsError("PHOTO_MONGO_URL: not a valid MongoDB URL") from None
 

@@ -37,7 +37,7 @@ class MongoRecoverySources:
     def __init__(self, database: Database) -> None:
         self._database = database
 
-    async def changed(self, since: datetime) -> AsyncGenerator[tuple[list[str], datetime], None]:
+    async def changed(self, since: datetime) -> AsyncGenerator[tuple[list[str], datetime]]:
         """Yield the photos that need a record and changed at *since* or later, oldest first.
 
         Each page has the photo ids, and the time of the latest change that was scanned.

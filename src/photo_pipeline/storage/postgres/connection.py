@@ -7,7 +7,7 @@ takes a connection back, and its time limit ends before it tries the other hosts
 import asyncio
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
-from typing import Final, TypeAlias
+from typing import Final
 
 import asyncpg
 from asyncpg.connect_utils import SessionAttribute
@@ -18,7 +18,7 @@ from photo_pipeline.storage.postgres.errors import DRIVER_ERRORS, SqlNames, most
 
 CONNECT_TIMEOUT_S: Final = 3.0  # for each host
 
-Connection: TypeAlias = "asyncpg.Connection[asyncpg.Record]"
+type Connection = asyncpg.Connection[asyncpg.Record]
 
 # Poolers refuse or drop settings that are sent as startup parameters.
 _APPLY_SETTINGS: Final = """
@@ -73,7 +73,7 @@ class PostgresSession:
                 raise
 
     @asynccontextmanager
-    async def use_with_lock(self, key: int) -> AsyncIterator["Connection | None"]:
+    async def use_with_lock(self, key: int) -> AsyncIterator[Connection | None]:
         """Yield the connection with the advisory lock *key*, or None if another process has it."""
         async with self.use() as connection:
             if await connection.fetchval("SELECT pg_try_advisory_lock($1)", key):

@@ -147,9 +147,7 @@ class S3Blobs:
         with s3_errors(key):
             yield from obstore.get(self._store, key).stream(CHUNK_BYTES)
 
-    def stream(
-        self, key: str, start: int = 0, stop: int | None = None
-    ) -> AsyncGenerator[bytes, None]:
+    def stream(self, key: str, start: int = 0, stop: int | None = None) -> AsyncGenerator[bytes]:
         return without_sizes(self.fetch(key, start, stop))
 
     async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
@@ -168,9 +166,7 @@ class S3Blobs:
                 for offset in range(0, len(chunk), CHUNK_BYTES):
                     yield chunk[offset : offset + CHUNK_BYTES], size
 
-    async def _get_range(
-        self, key: str, start: int, stop: int | None
-    ) -> "obstore.GetResult | None":
+    async def _get_range(self, key: str, start: int, stop: int | None) -> obstore.GetResult | None:
         """Request a range of a blob; return None for a range without bytes, which S3 refuses."""
         if stop is not None and start >= stop:
             return None
@@ -306,7 +302,7 @@ class S3Blobs:
 
     async def aged(
         self, shard: str, before: datetime, after: str = ""
-    ) -> AsyncGenerator[tuple[str, list[str]], None]:
+    ) -> AsyncGenerator[tuple[str, list[str]]]:
         """Yield each photo id beyond *after*, with the keys of its blobs older than *before*."""
         # S3 lists keys in order, so the two folders can be merged while they are read.
         listings = [
@@ -345,7 +341,7 @@ class S3Blobs:
         return UNLIMITED
 
 
-def _range_options(start: int, stop: int | None) -> "obstore.GetOptions":
+def _range_options(start: int, stop: int | None) -> obstore.GetOptions:
     if stop:
         return {"range": (start, stop)}
     if start:

@@ -31,7 +31,7 @@ MAX_DURATION: Final = timedelta(hours=1)
 """The limit for one response: a client may read a large original slowly."""
 
 MAX_RETRIES: Final = 100  # so many that RETRY_TIME ends first
-BACKOFF: Final["BackoffConfig"] = {
+BACKOFF: Final[BackoffConfig] = {
     "init_backoff": timedelta(milliseconds=100),
     "max_backoff": timedelta(seconds=3),
     "base": 2,
@@ -135,7 +135,7 @@ class S3Folder:
             },
         )
 
-    def _provide_credentials(self) -> "S3Credential":
+    def _provide_credentials(self) -> S3Credential:
         """The client calls this off the event loop, and again in the five minutes before expiry."""
         credentials = self.credentials.get_blocking()
         expires_at = credentials.expires_at

@@ -55,7 +55,7 @@ class Picture(NamedTuple):
     changes: set[str]  # `watermarked` and `blurred`
     metadata: set[str]
 
-    def is_within(self, other: "Picture") -> bool:
+    def is_within(self, other: Picture) -> bool:
         shows_no_more = self.side <= other.side and self.changes >= other.changes
         return shows_no_more and self.metadata <= other.metadata
 

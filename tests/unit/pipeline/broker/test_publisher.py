@@ -50,11 +50,11 @@ class Broker:
     rebuilt: int = 0
     renewed: int = 0
 
-    async def unblocked_channel(self, timeout_s: float) -> "Broker":
+    async def unblocked_channel(self, timeout_s: float) -> Broker:
         self.at.append(asyncio.get_running_loop().time())
         return self
 
-    async def get_exchange(self, name: str, *, ensure: bool) -> "Broker":
+    async def get_exchange(self, name: str, *, ensure: bool) -> Broker:
         return self
 
     async def publish(self, message: Any, key: str, *, mandatory: bool, timeout: float) -> None:

@@ -93,14 +93,14 @@ class Exchanges:
     published: list[tuple[str, Message, str, Mapping[str, Any]]] = field(default_factory=list)
     confirmed: bool = True
 
-    async def unblocked_channel(self, timeout_s: float) -> "Exchanges":
+    async def unblocked_channel(self, timeout_s: float) -> Exchanges:
         return self
 
-    async def unconfirmed_channel(self) -> "Exchanges":
+    async def unconfirmed_channel(self) -> Exchanges:
         self.confirmed = False
         return self
 
-    async def get_exchange(self, name: str, *, ensure: bool) -> "_Exchange":
+    async def get_exchange(self, name: str, *, ensure: bool) -> _Exchange:
         return _Exchange(name, self)
 
 

@@ -81,7 +81,7 @@ async def test_files_are_stored_while_the_last_stage_runs() -> None:
     world, photo, stored = World(fused=True), make_photo(), asyncio.Event()
     run_all, write_all = world.executor.run_all, world.blobs.write_all
 
-    async def run(*request: Any) -> AsyncGenerator[Output, None]:
+    async def run(*request: Any) -> AsyncGenerator[Output]:
         async for output in run_all(*request):
             if output.pictures[0].name == "three":
                 await stored.wait()

@@ -29,10 +29,10 @@ def _fingerprint(world: World, stage: str) -> str:
 class NoQueue:
     """A link, channel and exchange from which RabbitMQ returns every message."""
 
-    async def unblocked_channel(self, timeout_s: float) -> "NoQueue":
+    async def unblocked_channel(self, timeout_s: float) -> NoQueue:
         return self
 
-    async def get_exchange(self, name: str, *, ensure: bool) -> "NoQueue":
+    async def get_exchange(self, name: str, *, ensure: bool) -> NoQueue:
         return self
 
     async def publish(self, *_: object, **__: object) -> None:

@@ -44,7 +44,7 @@ class QuickSandbox:
     data: bytes = b"x"
 
     @property
-    def pools(self) -> dict[str, "QuickSandbox"]:
+    def pools(self) -> dict[str, QuickSandbox]:
         return {RESIZE: self}
 
     async def run_all(self, _: Any, steps: list[Step], **__: Any) -> AsyncIterator[Output]:

@@ -30,7 +30,7 @@ class KeyLimits:
             return DEFAULT_PRESET
         return self.preset
 
-    def allowed_presets(self, presets: "Presets") -> "list[Preset]":
+    def allowed_presets(self, presets: Presets) -> list[Preset]:
         """Return those of *presets* that the key may upload with."""
         if self.preset is None:
             return list(presets)

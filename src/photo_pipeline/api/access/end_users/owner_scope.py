@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import fields, replace
-from typing import Final, TypeVar
+from typing import Final
 
 from pydantic import BaseModel
 
@@ -19,8 +19,6 @@ from photo_pipeline.storage.owner_views.stores import OwnerBatches, OwnerDownloa
 from photo_pipeline.storage.stores import ScopedStores, Stores
 
 _END_USER: Final = ContextVar[EndUser | None]("end_user", default=None)
-
-Model = TypeVar("Model", bound=BaseModel)
 
 
 def current_end_user() -> EndUser | None:
@@ -44,7 +42,7 @@ def acting_for(user: EndUser | None) -> Iterator[None]:
         _END_USER.reset(previous)
 
 
-def shown(model: Model) -> Model:
+def shown[Model: BaseModel](model: Model) -> Model:
     """Return *model* without the values that the current end user, if any, may not see.
 
     A stream must call this for each frame. ``call_for`` filters JSON responses in the same way.

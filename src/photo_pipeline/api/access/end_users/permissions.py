@@ -6,7 +6,7 @@ The back end is the application that issues these tokens and URLs to its users.
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any, Final, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Final, Self
 
 from pydantic import BaseModel
 
@@ -39,8 +39,6 @@ WRITABLE: Final = frozenset(
 )
 """The fields of uploads and edits that end users may set, unless they are in ``fixed``."""
 
-Body = TypeVar("Body", bound=BaseModel)
-
 
 @dataclass(frozen=True, slots=True)
 class EndUser:
@@ -54,11 +52,11 @@ class EndUser:
     fixed: Mapping[str, Any] = field(default_factory=dict, hash=False)
 
     @classmethod
-    def of_token(cls, token: "StoredToken") -> Self:
+    def of_token(cls, token: StoredToken) -> Self:
         return cls(token.owner, {**token.fixed, "preset": token.preset, "owner": token.owner})
 
     @classmethod
-    def of_upload_url(cls, url: "StoredUploadUrl") -> Self:
+    def of_upload_url(cls, url: StoredUploadUrl) -> Self:
         fixed = {name: getattr(url, name) for name in ("preset", "metadata", "batch", "owner")}
         if url.private is not None:
             fixed["private"] = url.private
@@ -73,7 +71,7 @@ class EndUser:
         return f"the {credential} decides {subject}"
 
 
-def writable_part(body: Body, user: EndUser | None) -> tuple[Body, dict[str, str]]:
+def writable_part[Body: BaseModel](body: Body, user: EndUser | None) -> tuple[Body, dict[str, str]]:
     """Return *body* without the fields that *user* may not write, and why each was ignored.
 
     *user* is None for the back end, which may write everything.

@@ -181,6 +181,6 @@ def _decode_body(body: bytes) -> tuple[Literal["json", "text", "base64"], Any]:
     try:
         value = json.loads(text)
         to_json(value)  # raises if the response could not contain it, as with very deep nesting
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return "text", text
     return "json", value

@@ -46,7 +46,7 @@ async def _may_operate(request: web.Request) -> bool:
         return access.keyless.accepts_host(request)
     try:
         caller = await identify(request)
-    except (errors.AccessError, errors.ForeignHostError, errors.StoreUnavailableError):
+    except errors.AccessError, errors.ForeignHostError, errors.StoreUnavailableError:
         return False
     return Scope.OPERATE in caller.scopes
 

@@ -113,7 +113,7 @@ async def _send(
             async with asyncio.timeout(SEND_TIMEOUT_S):
                 await socket.send_str(frame.text)
             del frame  # a snapshot would stay in memory until the next change
-    except (TimeoutError, ClientTooSlow):
+    except TimeoutError, ClientTooSlow:
         code, reason = WSCloseCode.TRY_AGAIN_LATER, "too slow; resume with since"
     except errors.UnknownPhotoError:
         code, reason = WSCloseCode.POLICY_VIOLATION, "the photo is not available any more"

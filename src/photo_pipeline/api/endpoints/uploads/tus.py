@@ -92,7 +92,7 @@ async def create_resumable_upload(request: web.Request) -> web.Response:
                 upload = appender.upload
             if request.transport is None:  # the client has disconnected
                 raise ConnectionResetError
-        except (errors.PhotoPipelineError, ConnectionError):
+        except errors.PhotoPipelineError, ConnectionError:
             # The client never learns the upload's URL, so it could not resume the upload.
             await services.stores.resumable_uploads.discard(upload.id, services.blobs)
             raise

@@ -5,7 +5,7 @@ from collections.abc import Awaitable, Callable, Collection, Hashable, Mapping
 from contextlib import suppress
 from contextvars import Context
 from itertools import islice
-from typing import Final, Generic, TypeVar
+from typing import Final
 
 import structlog
 
@@ -19,13 +19,11 @@ MAX_IDLE_S: Final = 30.0  # probing ends when no request has asked for this long
 _LOOP_STEPS_PER_REQUEST: Final = 3  # event loop iterations until a request reaches its handler
 _MAX_ROUNDS: Final = 5  # limits how long a read waits for more requests to join it
 
-K = TypeVar("K", bound=Hashable)  # an id
-T = TypeVar("T")  # a record
-Read = Callable[[Collection[K]], Awaitable[Mapping[K, T]]]
-_Waiting = dict[K, list[asyncio.Future[T | None]]]
+type Read[K, T] = Callable[[Collection[K]], Awaitable[Mapping[K, T]]]
+type _Waiting[K, T] = dict[K, list[asyncio.Future[T | None]]]
 
 
-class SharedReads(Generic[K, T]):
+class SharedReads[K: Hashable, T]:
     """Reads records by id, one batch at a time; *name* identifies the server in the log.
 
     Each caller gets the result of a read that began after its call, so it sees every write that was
@@ -106,14 +104,14 @@ class SharedReads(Generic[K, T]):
             self._failure = None
 
 
-def _resolve(waiting: _Waiting[K, T], records: Mapping[K, T]) -> None:
+def _resolve[K: Hashable, T](waiting: _Waiting[K, T], records: Mapping[K, T]) -> None:
     for key, futures in waiting.items():
         for future in futures:
             if not future.done():  # else its request was cancelled
                 future.set_result(records.get(key))
 
 
-def _fail(waiting: _Waiting[K, T], error: Exception) -> None:
+def _fail[K: Hashable, T](waiting: _Waiting[K, T], error: Exception) -> None:
     for futures in waiting.values():
         for future in futures:
             if not future.done():

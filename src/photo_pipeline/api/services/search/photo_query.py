@@ -86,7 +86,7 @@ def _limit_values(values: Sequence[str]) -> Sequence[str]:
     return values
 
 
-_T = TypeVar("_T")
+_T = TypeVar("_T")  # pydantic would treat a `type` statement as a schema of its own
 _Exact = Annotated[tuple[_T, ...], BeforeValidator(_limit_values)]
 """The values of a repeated parameter. Unlike ``Several``, it does not split at commas."""
 

@@ -1,6 +1,6 @@
 """Limit a search to what visitors may know: public photos, and the fields that they see."""
 
-from typing import Annotated, Final, TypeVar
+from typing import Annotated, Final
 
 from aiohttp import web
 from pydantic import BaseModel, Field
@@ -57,10 +57,7 @@ class ViewedTerms(ViewQuery, PhotoTerms):
         return self.public is None or self.for_visitors
 
 
-_Search = TypeVar("_Search", bound=ViewedTerms)
-
-
-def read_search(request: web.Request, model: type[_Search]) -> _Search:
+def read_search[Search: ViewedTerms](request: web.Request, model: type[Search]) -> Search:
     """Parse the query; in the view for visitors, raise InvalidQueryError for any other term."""
     token = sent_token(request)  # it is no term, although it may be in the query
     parameters = [each for each in request.query.items() if each != (TOKEN, token)]

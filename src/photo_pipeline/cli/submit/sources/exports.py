@@ -134,7 +134,7 @@ def read_takeout(data: bytes) -> ExportEntry | None:
     try:
         seconds = int(photo["photoTakenTime"]["timestamp"])
         taken_at = datetime.fromtimestamp(seconds, UTC).isoformat() if seconds else ""
-    except (KeyError, TypeError, ValueError, OverflowError, OSError):
+    except KeyError, TypeError, ValueError, OverflowError, OSError:
         taken_at = ""
     fields = {
         CAPTION: _text(photo.get("description")),
@@ -216,7 +216,7 @@ def _object(data: bytes) -> Mapping[str, Any]:
     text = decode_text(data)
     try:
         value = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         raise ValueError("invalid JSON") from None
     return value if isinstance(value, dict) else {}
 

@@ -57,7 +57,7 @@ class Folder:
 class BucketFolder(Folder):
     """A folder in S3: the objects whose key is *prefix* followed by a file name."""
 
-    def __init__(self, bucket: "Bucket", url: S3Url, prefix: str) -> None:
+    def __init__(self, bucket: Bucket, url: S3Url, prefix: str) -> None:
         super().__init__(Path("/", url.bucket, prefix.lstrip("/")))
         self.bucket = bucket
         self.url = url
@@ -109,7 +109,7 @@ def _may_be_file(entry: os.DirEntry[str]) -> bool:
         return error.errno not in (errno.ELOOP, errno.ENOTDIR)
 
 
-def open_source_bucket(url: S3Url) -> "Bucket":
+def open_source_bucket(url: S3Url) -> Bucket:
     """Return the bucket of *url*. Raises SettingsError if there are no credentials."""
     from photo_pipeline.storage.backends import open_bucket  # only S3 needs it
 
@@ -117,7 +117,7 @@ def open_source_bucket(url: S3Url) -> "Bucket":
 
 
 def walk_bucket(
-    bucket: "Bucket", url: S3Url, skips: Callable[[BucketFolder, str], bool]
+    bucket: Bucket, url: S3Url, skips: Callable[[BucketFolder, str], bool]
 ) -> Iterator[BucketFolder]:
     """Yield the folders at and below *url*, each as soon as all its keys have been listed.
 

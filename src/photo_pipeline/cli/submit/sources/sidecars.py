@@ -236,7 +236,7 @@ class NamedSidecars:
                 return replace(source, sidecar=read_sidecars(self._packets_in_bucket(location)))
         except UnreadableSidecarError as error:
             return replace(source, problem=str(error))
-        except (OSError, ValueError, SettingsError):
+        except OSError, ValueError, SettingsError:
             pass  # the folder or bucket is unusable, which the upload reports
         return source
 

@@ -59,7 +59,7 @@ def to_onnx(weights: Weights) -> bytes:
     )
 
 
-def _stage(network: "_EfficientNet", features: str, name: str, stride: int) -> str:
+def _stage(network: _EfficientNet, features: str, name: str, stride: int) -> str:
     """Append the blocks of a stage; all but the first have a residual connection."""
     number = 0
     while f"{name}.{number}.conv_dw.weight" in network.weights:
@@ -72,7 +72,7 @@ def _stage(network: "_EfficientNet", features: str, name: str, stride: int) -> s
     return features
 
 
-def _block(network: "_EfficientNet", features: str, name: str, stride: int) -> str:
+def _block(network: _EfficientNet, features: str, name: str, stride: int) -> str:
     """Append one block: expansion (not in the first stage), depthwise convolution, projection."""
     norms = iter(f"{name}.bn{number}" for number in (1, 2, 3))
     # timm names the projection "conv_pwl" if "conv_pw" is the expansion.

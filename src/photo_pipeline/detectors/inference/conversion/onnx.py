@@ -12,7 +12,7 @@ the extension's bytes vary between processors.
 
 import struct
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final, NamedTuple, TypeVar
+from typing import Any, Final, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -31,7 +31,6 @@ _GRAPH, _INPUT, _OUTPUT, _VALUE_INFO = 7, 11, 12, 13  # fields of ModelProto and
 
 Attribute = int | float | str | Sequence[int]
 Dimension = int | str  # a fixed size, or the name of a variable size
-_Encoded = TypeVar("_Encoded", bytes, memoryview)
 
 
 class GraphNode(NamedTuple):
@@ -193,7 +192,9 @@ class Graph:
         return names
 
 
-def _fields(message: _Encoded) -> Iterator[tuple[int, _Encoded, _Encoded]]:
+def _fields[Encoded: (bytes, memoryview)](
+    message: Encoded,
+) -> Iterator[tuple[int, Encoded, Encoded]]:
     """Yield number, content and complete encoding of each field; only varints and bytes occur."""
     start = 0
     while start < len(message):
@@ -205,11 +206,11 @@ def _fields(message: _Encoded) -> Iterator[tuple[int, _Encoded, _Encoded]]:
         start = end
 
 
-def _all(message: _Encoded, field: int) -> Iterator[_Encoded]:
+def _all[Encoded: (bytes, memoryview)](message: Encoded, field: int) -> Iterator[Encoded]:
     return (content for number, content, _ in _fields(message) if number == field)
 
 
-def _first(message: _Encoded, field: int) -> _Encoded:
+def _first[Encoded: (bytes, memoryview)](message: Encoded, field: int) -> Encoded:
     return next(_all(message, field))
 
 

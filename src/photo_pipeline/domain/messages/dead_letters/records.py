@@ -133,7 +133,7 @@ def photo_id_of(body: bytes, correlation_id: str | None) -> str | None:
 def _json_field(body: bytes, name: str) -> object:
     try:
         return json.loads(body).get(name)
-    except (ValueError, AttributeError, RecursionError):
+    except ValueError, AttributeError, RecursionError:
         return None
 
 

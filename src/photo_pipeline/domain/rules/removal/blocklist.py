@@ -89,7 +89,7 @@ class BasicHashes(NamedTuple):
                 keys += (f"{number}:{block ^ mask:04x}" for mask in xor_masks)
         return tuple(keys)
 
-    def distance(self, other: "BasicHashes") -> int | None:
+    def distance(self, other: BasicHashes) -> int | None:
         """Return the Hamming distance to *other*: -1 for the same file, None if not similar."""
         if self.sha256 is not None and self.sha256 == other.sha256:
             return SAME_FILE
@@ -123,7 +123,7 @@ class HashedPicture(NamedTuple):
         others = (BasicHashes(None, each) for each in hashes if each != self.basic_hashes.hash)
         return [self.basic_hashes, *(each for each in others if each.is_distinct)]
 
-    def copy_distance(self, listed: "HashedPicture") -> int | None:
+    def copy_distance(self, listed: HashedPicture) -> int | None:
         """Return the distance to a *listed* picture, or None unless this one is a copy of it."""
         distance = self.basic_hashes.distance(listed.basic_hashes)
         if distance in (None, SAME_FILE) or listed.fingerprint is None:
@@ -132,7 +132,7 @@ class HashedPicture(NamedTuple):
             return distance
         return None
 
-    def resembles(self, listed: "HashedPicture") -> bool:
+    def resembles(self, listed: HashedPicture) -> bool:
         if any(each.distance(listed.basic_hashes) is not None for each in self.variants):
             return True
         if self.fingerprint is None or listed.fingerprint is None:

@@ -187,7 +187,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
             return claims.without_earlier(self.created_at, at)
         return claims.without_job(undone_job, self.created_at, at, intended=self.undone_claim)
 
-    def must_follow(self, other: "StoredJob") -> bool:
+    def must_follow(self, other: StoredJob) -> bool:
         """Return whether this job must wait while the job *other* is at work.
 
         No job overtakes an earlier opposite one, but ``hide`` and ``delete`` are too urgent to
@@ -195,7 +195,7 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
         """
         return other.id < self.id and other.action is OPPOSITES.get(self.action)
 
-    def stops(self, other: "StoredJob") -> bool:
+    def stops(self, other: StoredJob) -> bool:
         """Return whether this undo must stop the unfinished job *other*.
 
         It waits for a running repetition instead, which may have further photos of its own.

@@ -53,7 +53,7 @@ class PlannedPreset(BaseModel, frozen=True):
     pipeline: tuple[str, ...]
     problem: str | None = None
 
-    def combined_as(self, preset: Preset) -> "PlannedPreset":
+    def combined_as(self, preset: Preset) -> PlannedPreset:
         """Return the plan for *preset*, which is this preset with the restrictions of another."""
         has_same_stages = preset.stages.keys() == self.preset.stages.keys()
         pipeline = self.pipeline if has_same_stages else tuple(preset.stages)

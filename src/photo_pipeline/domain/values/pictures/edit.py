@@ -185,7 +185,7 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
         width, height = self.turned_size(original)
         return self.unturned_area((left / width, top / height, right / width, bottom / height))
 
-    def shows_more_than(self, other: "PhotoEdit", original: Size) -> bool:
+    def shows_more_than(self, other: PhotoEdit, original: Size) -> bool:
         """Return whether this edit keeps a part of the original that *other* hides."""
         if not set(other.cover) <= set(self.cover):
             return True

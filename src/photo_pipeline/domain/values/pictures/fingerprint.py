@@ -93,10 +93,10 @@ class HashedCrop(NamedTuple):
     radius: int
     hash: int
 
-    def mirrored(self) -> "HashedCrop":
+    def mirrored(self) -> HashedCrop:
         return HashedCrop(-self.x, self.y, self.radius, _mirrored(self.hash))
 
-    def transposed(self) -> "HashedCrop":
+    def transposed(self) -> HashedCrop:
         return HashedCrop(self.y, self.x, self.radius, _transposed(self.hash))
 
 
@@ -135,7 +135,7 @@ class Fingerprint:
             crops_start = _HEADER.size + variant_count * _VARIANT.size
             variants = list(_VARIANT.iter_unpack(data[_HEADER.size : crops_start]))
             crops = tuple(map(HashedCrop._make, _CROP.iter_unpack(data[crops_start:])))
-        except (ValueError, struct.error):
+        except ValueError, struct.error:
             return None
         if version != VERSION or variant_count > MAX_VARIANTS or len(crops) > MAX_CROPS:
             return None
@@ -164,7 +164,7 @@ class Fingerprint:
             crops = [crop.transposed() for crop in mirrored]  # both steps make a quarter turn
         return orientations
 
-    def has_same_detail(self, other: "Fingerprint") -> bool:
+    def has_same_detail(self, other: Fingerprint) -> bool:
         """Return whether every tile agrees.
 
         Compression changes all tiles a little, whereas different text in the same layout changes a
@@ -179,7 +179,7 @@ class Fingerprint:
         tolerance = BASE_TOLERANCE + NOISE_TOLERANCE * _noise(tiles)
         return all(difference <= tolerance + SIZE_TOLERANCE * size for size, difference in tiles)
 
-    def overlaps(self, other: "Fingerprint") -> bool:
+    def overlaps(self, other: Fingerprint) -> bool:
         """Return whether much of one picture is also in the other, in any orientation."""
         their_keys = other.keys
         # Comparing crops is slow, so skip the orientations for which no index would find *other*.

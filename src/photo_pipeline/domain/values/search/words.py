@@ -12,12 +12,10 @@ import unicodedata
 from collections.abc import Iterable, Iterator
 from functools import cache
 from itertools import islice
-from typing import Final, TypeVar
+from typing import Final
 
 from photo_pipeline.domain.values.search.folding import fold_spelling
 from photo_pipeline.domain.values.search.plurals import other_numbers
-
-_T = TypeVar("_T")
 
 MAX_WORD_LENGTH: Final = 64  # characters
 _MIN_STEM_LENGTH: Final = 3  # a shorter prefix would match too many words
@@ -215,5 +213,5 @@ def _without_article(word: str) -> str:
     return word[article.end() :] if article else word
 
 
-def _unique(values: Iterable[_T]) -> list[_T]:
+def _unique[T](values: Iterable[T]) -> list[T]:
     return list(dict.fromkeys(values))

@@ -170,7 +170,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         """The names of the texts with which clients override those of the file."""
         return tuple(sorted({*self.sidecar, *self.given}))
 
-    def with_blanks(self, lost_names: Collection[str]) -> "TextLayers":
+    def with_blanks(self, lost_names: Collection[str]) -> TextLayers:
         """Return these layers with "" for each lost text that the file would otherwise supply.
 
         The blanks go into the sidecar's layer, so that whatever a client sends later replaces them.
@@ -179,12 +179,12 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         blanks = {name: "" for name in lost_names if name not in kept}
         return self.model_copy(update={"sidecar": {**self.sidecar, **blanks}})
 
-    def adding(self, *, upload: Texts | None = None, edits: Texts | None = None) -> "TextLayers":
+    def adding(self, *, upload: Texts | None = None, edits: Texts | None = None) -> TextLayers:
         upload = {**self.upload, **(upload or {})}
         edits = {**self.edits, **(edits or {})}
         return self.model_copy(update={"upload": upload, "edits": edits})
 
-    def with_new_file(self, filename: str, embedded: Texts, *, keep: bool = True) -> "TextLayers":
+    def with_new_file(self, filename: str, embedded: Texts, *, keep: bool = True) -> TextLayers:
         """Return these layers for a replacement, which may *keep* the texts of earlier files."""
         own = {name: text for name, text in self.embedded.items() if name in _INHERITED}
         if time_in_name := time_in_file_name(self.filename):
@@ -209,7 +209,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
             extra[ALT_TEXT] = alt_text
         return extra
 
-    def with_guessed(self, texts: Texts, *, was_edited: bool) -> "TextLayers":
+    def with_guessed(self, texts: Texts, *, was_edited: bool) -> TextLayers:
         """Split the *texts* of a photo without stored layers into form fields and edits.
 
         If the photo was ever edited, every text that could be an edit counts as an edit.
@@ -221,7 +221,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
 
     def with_upload(
         self, upload: Texts, sidecar: Texts | None, *, fixed: Collection[str] = ()
-    ) -> "TextLayers":
+    ) -> TextLayers:
         """Return these layers after a correction of the upload.
 
         Fields that *upload* omits stay unchanged, and "" removes a field. *sidecar* replaces the

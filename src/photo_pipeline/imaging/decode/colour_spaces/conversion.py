@@ -135,7 +135,7 @@ def find_conversion(source: ImageFile, gamut: Gamut) -> ColourConversion | None:
             to_xyz = icc_curves.matrix_to_xyz(tags)
         for curve in curves:
             icc_curves.apply_curve(curve, np.zeros(1))  # raises if the curve is damaged
-    except (KeyError, ValueError, struct.error):
+    except KeyError, ValueError, struct.error:
         return None
     matrix = to_xyz @ np.linalg.inv(gamut_to_xyz)
     return ColourConversion(

@@ -98,7 +98,7 @@ def profile_from_chromaticities(primaries: Sequence[float], gamma: float | None)
     """
     try:
         return _profile(_tags(primaries, _parametric_curve(gamma)))
-    except (ZeroDivisionError, struct.error):
+    except ZeroDivisionError, struct.error:
         return None
 
 
@@ -159,7 +159,7 @@ def _adapted(colour: Vector, white: Vector) -> Iterator[float]:
 
 
 def _dot(first: Sequence[float], second: Sequence[float]) -> float:
-    return float(sum(map(mul, first, second)))
+    return float(sum(map(mul, first, second, strict=True)))
 
 
 def _fixed(*values: float) -> bytes:

@@ -53,7 +53,7 @@ def read_tiff(source: IO[bytes]) -> TiffImageFile:
     page = directories.main_page()
     try:
         return open_tiff(io.BytesIO(directories.without_pixels(page)))
-    except (Image.DecompressionBombError, Image.DecompressionBombWarning):
+    except Image.DecompressionBombError, Image.DecompressionBombWarning:
         width, *_ = directories.numbers(page, TiffImagePlugin.IMAGEWIDTH)
         height, *_ = directories.numbers(page, TiffImagePlugin.IMAGELENGTH)
         check_pixels(int(width), int(height), Image.MAX_IMAGE_PIXELS)

@@ -52,7 +52,7 @@ class Strips(NamedTuple):
         """The rows that a watermark was drawn on: none, unless a subclass overrides this."""
         return range(0)
 
-    def changed(self, data: bytes) -> "Strips | None":
+    def changed(self, data: bytes) -> Strips | None:
         """Cut the JPEG *data* into strips; return None if it differs outside the ``drawn`` rows."""
         if not self.drawn or not data.startswith(jpeg_segments.SOI):
             return None

@@ -77,7 +77,7 @@ class StageRunner:
 
     async def run(
         self, photo: Photo, names: Sequence[str], *, may_retry: bool = False
-    ) -> AsyncGenerator[Results, None]:
+    ) -> AsyncGenerator[Results]:
         """Yield the results of each of the stages *names*, without storing them.
 
         Results of an earlier run are reused if inputs, recipe and files are still the same. Raises
@@ -127,7 +127,7 @@ class StageRunner:
         unstored: Mapping[str, bytes],
         *,
         may_retry: bool,
-    ) -> AsyncGenerator[Results, None]:
+    ) -> AsyncGenerator[Results]:
         """Run the stages of *presets* in one request; *unstored* are earlier pictures, by key."""
         photo, plan = await self._plan(photo, presets, may_retry=may_retry)
         sources = {name: source(photo, name) for each in plan.values() for name in each.inputs}

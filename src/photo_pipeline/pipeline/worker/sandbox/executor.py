@@ -71,7 +71,7 @@ class Sandbox:
 
     async def run_all(
         self, inputs: Mapping[str, Input], steps: Sequence[Step], *, upload: bool = True
-    ) -> AsyncGenerator[Output, None]:
+    ) -> AsyncGenerator[Output]:
         """Yield the output of each step; a step reads *inputs* and earlier outputs.
 
         Files among the inputs must stay open until the last output arrives. A step starts before

@@ -100,7 +100,7 @@ class ChildPool:
         *,
         upload: bool = True,
         plates: bool = False,
-    ) -> AsyncGenerator[SandboxPacket, None]:
+    ) -> AsyncGenerator[SandboxPacket]:
         """Send a request to a free child process and yield its *count* responses.
 
         The child may read *files*, and has the time limit for each response. It is free again after
@@ -183,7 +183,7 @@ class ChildPool:
             if not child.alive or lacks_model or child.started_at < self._renewed_at:
                 slot = self._replace(slot)
                 child = await _started_child(slot)
-        except (asyncio.CancelledError, errors.SandboxUnavailableError):  # the start continues
+        except asyncio.CancelledError, errors.SandboxUnavailableError:  # the start continues
             self._free_slots.put_nowait(slot)
             raise
         except Exception as error:  # such as "can't start new thread"; never lose the slot
@@ -221,6 +221,6 @@ async def _end(slot: asyncio.Task[ChildProcess]) -> None:
     slot.cancel()
     try:
         child = await slot
-    except (asyncio.CancelledError, Exception):  # noqa: BLE001  # _take_child reports it
+    except asyncio.CancelledError, Exception:  # noqa: BLE001  # _take_child reports it
         return  # it never started
     await child.kill()

@@ -35,7 +35,7 @@ async def _try_pipeline_update(database: Database) -> str | None:
     """Update as leases do, which some imitations of MongoDB cannot; return why not, or None."""
     try:
         await database["photos"].update_one({"_id": ""}, [{"$set": {"updated_at": "$$NOW"}}])
-    except (ExecutionTimeout, WriteConcernError):  # the server has understood the update
+    except ExecutionTimeout, WriteConcernError:  # the server has understood the update
         raise
     except OperationFailure as error:
         reason, _, _ = str(error).partition(", full error:")

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from datetime import datetime
 from statistics import median_low
-from typing import Final, TypeVar
+from typing import Final
 
 import pymongo
 from pymongo import DESCENDING
@@ -50,7 +50,6 @@ MAX_TAG_KEYS: Final = 200_000
 MAX_BATCH_KEYS: Final = 2_000_000
 """The same limit for a page of batches. One import alone may have a million photos."""
 
-K = TypeVar("K")
 
 DURATION_SAMPLE: Final = 500
 """The sample size for the median duration. Reading a million photos would take seconds."""
@@ -258,7 +257,7 @@ class MongoPhotoCounts:
             groups = await self._collection.aggregate(pipeline).to_list(None)
         return {each["_id"]: each["count"] for each in groups}
 
-    async def _count_or_estimate(
+    async def _count_or_estimate[K](
         self,
         queries: Mapping[K, Document],
         limit: int,
@@ -281,7 +280,9 @@ class MongoPhotoCounts:
                 counts[key] = Estimate(max(limit, estimate))
         return counts
 
-    async def _count_each(self, queries: Mapping[K, Document], limit: int | None) -> dict[K, int]:
+    async def _count_each[K](
+        self, queries: Mapping[K, Document], limit: int | None
+    ) -> dict[K, int]:
         """Count the photos of each query up to *limit*, all in one request."""
         if not queries:
             return {}

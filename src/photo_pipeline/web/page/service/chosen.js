@@ -46,7 +46,7 @@ function readFound(terms, limit, progress) {
 /** Return up to *limit* results; *convert* makes them from the items of a page. */
 async function readPages(terms, limit, convert, progress = (_count) => {}) {
   const found = [];
-  for (let cursor = ""; cursor !== null && found.length < limit; ) {
+  for (let cursor = ""; cursor !== null && found.length < limit;) {
     const size = Math.min(PAGE, limit - found.length);
     const query = new URLSearchParams([...parameters(terms), ["limit", size], ...(cursor ? [["cursor", cursor]] : [])]);
     const page = await fetchJson(`/photos?${query}`);

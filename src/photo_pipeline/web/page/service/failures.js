@@ -32,7 +32,7 @@ export async function discardGroup({ fingerprint, last_died_at: lastDiedAt }) {
 /** Replay a group, as many requests as it takes; return what was refused. */
 export async function replayGroup(fingerprint) {
   const refused = new Map();
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const response = await post("/dead/replay", { fingerprint });
     response.refused.forEach((one) => refused.set(one.id, one));
     more = response.more && response.replayed.length > 0;

@@ -110,7 +110,7 @@ class Zip:
             else:
                 yield None
 
-    async def stream(self) -> AsyncGenerator[bytes, None]:
+    async def stream(self) -> AsyncGenerator[bytes]:
         """Yield the bytes of the ZIP file. A caller that stops early must close the generator.
 
         Raises a RetryableError if a server becomes unavailable.
@@ -142,7 +142,7 @@ class Zip:
             yield text
         yield writer.end()
 
-    async def _members(self) -> AsyncGenerator[_OpenFile | _Missing, None]:
+    async def _members(self) -> AsyncGenerator[_OpenFile | _Missing]:
         """Yield each photo's file, or the reason why it is missing, in order."""
         reading = deque[asyncio.Task[_Prefetched]]()
         try:

@@ -80,7 +80,7 @@ class ZipPlan:
 
     async def read(
         self, start: int, stop: int, blobs: Blobs, recheck: Recheck
-    ) -> AsyncGenerator[bytes, None]:
+    ) -> AsyncGenerator[bytes]:
         """Yield the bytes from *start* up to *stop*. Only the files in that range are read."""
         offset = 0
         for header, planned in zip(self._headers, self._members, strict=True):

@@ -23,7 +23,7 @@ def zip_headers(filename: str) -> dict[str, str]:
 
 
 async def send_chunks(
-    request: web.Request, response: web.StreamResponse, chunks: AsyncGenerator[bytes, None]
+    request: web.Request, response: web.StreamResponse, chunks: AsyncGenerator[bytes]
 ) -> web.StreamResponse:
     """Send *response* with *chunks* as its body. There must be at least one chunk."""
     async with aclosing(chunks):
