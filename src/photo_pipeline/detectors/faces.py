@@ -277,6 +277,8 @@ def _scan(network: Session, image: Image.Image, min_score: float) -> Candidates:
 
 @cache
 def _read() -> bytes:
+    if reason := face_model_reason():
+        raise ModelUnavailableError(reason)
     return FACE_MODEL.read()
 
 
