@@ -61,8 +61,9 @@ def heic(values: np.ndarray) -> bytes:
 
 
 def jpeg_xl(values: np.ndarray) -> bytes:
-    """imagecodecs declares values of 16 bits as linear."""
-    return bytes(imagecodecs.jpegxl_encode(scaled(values), lossless=True, effort=1))
+    return bytes(
+        imagecodecs.jpegxl_encode(scaled(values), lossless=True, effort=1, transfer=LINEAR_CURVE)
+    )
 
 
 def tiff(values: np.ndarray, **options: Any) -> bytes:
