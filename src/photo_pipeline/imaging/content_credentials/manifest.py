@@ -41,7 +41,7 @@ SIGNATURE: Final = "c2pa.signature"
 ASSERTIONS: Final = "c2pa.assertions"
 STORE: Final = "c2pa"
 ESTIMATED_STORE_BYTES: Final = 2000
-FORMAT: Final = b"2"
+FORMAT: Final = b"3"
 """Change this whenever the output for the same rendition and certificate changes."""
 _ID_CHARACTERS: Final = 32
 
@@ -223,7 +223,7 @@ def _store(
         {
             "instanceID": f"xmp:iid:{manifest_id}",
             "claim_generator_info": GENERATOR,
-            "signature": f"self#jumbf={SIGNATURE}",
+            "signature": f"self#jumbf=/{STORE}/{label}/{SIGNATURE}",  # it must be absolute
             "created_assertions": [assertion.reference for assertion in assertions],
             "alg": "sha256",
         }
