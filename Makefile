@@ -233,10 +233,11 @@ $(VENV)/.dev: $(VENV)/.python $(LOCKS)/dev.lock $(LOCKS)/uv.lock pyproject.toml
 	$(INSTALL_LOCKED) $(LOCKS)/dev.lock
 	@touch $@ $(VENV)/.embedded $(VENV)/.example
 
-$(BIN)/node: | $(VENV)/.dev
+$(VENV)/.node: $(VENV)/.dev package.json
 	$(BIN)/python .ci/install-node
+	@touch $@
 
-$(NODE_TOOLS): package.json package-lock.json | $(BIN)/node
+$(NODE_TOOLS): package.json package-lock.json | $(VENV)/.node
 	$(WITH_NODE) npm ci --loglevel=error
 	@echo '*' >node_modules/.gitignore
 	@touch $@
