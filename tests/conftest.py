@@ -13,6 +13,7 @@ import pytest
 import structlog
 
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
+from photo_pipeline.pipeline.model_download.hub_download import limit_etag_timeout
 from photo_pipeline.runtime.garbage import collect_seldom, keep_freed_memory
 from photo_pipeline.runtime.settings import WorkSettings
 from support.fakes import missing_queries
@@ -51,6 +52,12 @@ def pytest_hide_aws_account():
     for name in [name for name in os.environ if name.startswith("AWS_")]:
         del os.environ[name]
     os.environ.update(NO_AWS_ACCOUNT)
+
+
+@pytest.hookimpl(specname="pytest_configure")
+def pytest_prepare_hub():
+    """Some tests call the hub's library in this process."""
+    limit_etag_timeout()
 
 
 @pytest.hookimpl(wrapper=True)

@@ -27,6 +27,7 @@ async def test_gate_holds_the_named_classes(fleet: Fleet, tmp_path: Path, source
         if source == "hub":
             hub.files |= {f"/zoo/animals/resolve/main/{name}": data for name, data in files.items()}
             settings |= hub.environment(tmp_path) | {"PHOTO_UNSAFE_MODEL": "zoo/animals"}
+            settings["HF_HUB_ETAG_TIMEOUT"] = "1500000000"  # beyond what epoll takes
         role = await fleet.start_api("api,workers", environment=settings)
         cat, rocket = [
             await fleet.outcome(role, await fleet.upload(role, SAMPLES / name, preset="no-cats"))

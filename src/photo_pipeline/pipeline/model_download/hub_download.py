@@ -41,7 +41,7 @@ from photo_pipeline.detectors.inference.model_folder import prepare_path
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.models import verification_problem
-from photo_pipeline.pipeline.model_download.download import MODELS, DownloadError
+from photo_pipeline.pipeline.model_download.download import MAX_DOWNLOAD_S, MODELS, DownloadError
 from photo_pipeline.runtime.http.retry_after import retry_after_s
 from photo_pipeline.runtime.settings import WorkSettings
 
@@ -57,6 +57,7 @@ def main(name: str, interval_s: float) -> int:
     os.environ.setdefault("HF_HUB_VERBOSITY", "error")  # its lines would bypass the parent's log
     os.environ.setdefault("HF_HUB_DISABLE_PROGRESS_BARS", "1")
     os.environ.setdefault("HF_HUB_DISABLE_XET", "1")  # it needs other hosts, and a cache of its own
+    limit_etag_timeout()
     # Turn SIGTERM into SystemExit: temporary files are cleaned up, and the library does not retry.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     try:
@@ -69,6 +70,13 @@ def main(name: str, interval_s: float) -> int:
         print(json.dumps([reason, getattr(error, "reset_s", 0)]))  # noqa: T201
         return 1
     return 0
+
+
+def limit_etag_timeout() -> None:
+    """Call this before the library's import. Mirrors may ask for decades, which epoll refuses."""
+    timeout = os.environ.get("HF_HUB_ETAG_TIMEOUT", "")
+    if timeout.isdecimal() and int(timeout) > MAX_DOWNLOAD_S:
+        os.environ["HF_HUB_ETAG_TIMEOUT"] = f"{MAX_DOWNLOAD_S:.0f}"
 
 
 def install(model: HubModel, interval_s: float) -> None:
