@@ -177,6 +177,26 @@ async def test_list_of_uploads_follows_its_photos(site: Site, page: Page) -> Non
     await expect(row).to_contain_text("2 photos")
 
 
+async def test_list_of_uploads_outlasts_a_cached_response(site: Site, page: Page) -> None:
+    await site.upload("a.jpg", batch=site.owner)
+    cached = await site.operator.json("/batches")
+    await site.upload("b.jpg", batch=site.owner)
+    counts = await site.operator.json("/counts")
+    stale_responses = [cached] * 2  # for the first read, and for that after the first counts
+
+    async def respond(route: Route) -> None:
+        if stale_responses:
+            await route.fulfill(json=stale_responses.pop())
+        else:
+            await route.continue_()
+
+    await page.route_web_socket("**/ws?*", lambda _: None)
+    await intercept(page, "**/counts", lambda route: route.fulfill(json=counts))
+    await intercept(page, "**/batches?*", respond)
+    await site.open("uploads")
+    await expect(page.locator(f"a[href='#/uploads/{site.owner}']")).to_contain_text("2 photos")
+
+
 async def test_deletion_before_the_stream_begins_is_noticed(site: Site, page: Page) -> None:
     deleted, _ = await site.upload("a.jpg", "b.jpg")
     streams = asyncio.Queue[WebSocketRoute]()

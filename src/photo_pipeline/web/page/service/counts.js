@@ -33,8 +33,8 @@ let pauseMs = SOON_MS; // between a response and the next request
 /**
  * Refresh the counts soon; many changes cause one request.
  *
- * The API caches the counts, so its next response may still lack the change. Requests therefore continue, with pauses
- * that grow to the usual interval.
+ * The API caches the counts, and also the batches that a listener reads, so its next response may still lack the change.
+ * Requests therefore continue, with pauses that grow to the usual interval.
  */
 export function recount(inMs = SOON_MS) {
   pauseMs = SOON_MS;
@@ -45,15 +45,12 @@ export function recount(inMs = SOON_MS) {
 }
 
 async function readCounts() {
-  const before = JSON.stringify(known);
-  const isFollowUp = !isDue && pauseMs < POLL_INTERVAL_MS;
   isDue = false;
   isReading = true;
   pauseMs = Math.min(2 * pauseMs, POLL_INTERVAL_MS);
   if (!document.hidden) known = await fetchJson("/counts", { quiet: true }).catch(() => known);
   isReading = false;
   timer = setTimeout(readCounts, pauseMs);
-  if (isFollowUp && JSON.stringify(known) === before) return; // listeners may send requests of their own
   for (const listener of [...listeners]) listener();
 }
 
