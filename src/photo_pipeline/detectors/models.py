@@ -169,7 +169,7 @@ def object_model_problem() -> ModelProblem | None:
 
 
 def face_model_problem() -> ModelProblem | None:
-    """Also check the hash, because the file is small."""
+    """Return why YuNet cannot be used, or None. Its file is small enough to hash each time."""
     return verification_problem(FACE_MODEL)
 
 

@@ -73,7 +73,10 @@ def main(name: str, interval_s: float) -> int:
 
 
 def limit_etag_timeout() -> None:
-    """Call this before the library's import. Mirrors may ask for decades, which epoll refuses."""
+    """Lower a huge ``HF_HUB_ETAG_TIMEOUT``, because epoll refuses more than 24 days.
+
+    The hub's library reads the variable once, so call this before its import.
+    """
     timeout = os.environ.get("HF_HUB_ETAG_TIMEOUT", "")
     if timeout.isdecimal() and int(timeout) > MAX_DOWNLOAD_S:
         os.environ["HF_HUB_ETAG_TIMEOUT"] = f"{MAX_DOWNLOAD_S:.0f}"
