@@ -225,6 +225,12 @@ def test_named_flickr_photo_is_private_by_the_json_in_another_folder(tmp_path: P
     assert photo.is_private
 
 
+def test_flickr_photo_without_its_json_is_private(library: Library) -> None:
+    files = {"photo_10001.json": '{"privacy": "public"}'}
+    found = library.search("mill_10001_o.jpg", "weir_10002_o.jpg", "other.jpg", files=files)
+    assert {name for name, photo in found.items() if photo.is_private} == {"weir_10002_o.jpg"}
+
+
 def test_archived_photos_and_their_copies_are_private(library: Library) -> None:
     files = {"a.jpg.json": takeout_json(archived=True), "b.jpg.json": takeout_json()}
     archived = {"a.jpg", "a-edited.jpg", "a-in an unknown language.jpg"}

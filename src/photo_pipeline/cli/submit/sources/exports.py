@@ -48,11 +48,12 @@ class ExportEntry(NamedTuple):
     skipped: str | None = None
     title: str = ""  # Takeout has the original file name here
     is_archived: bool = False  # Google Photos omits the photo from the timeline
+    lacks_flickr_json: bool = False  # only that file says whether the photo was public
 
     @property
     def is_private(self) -> bool:
         """Whether the photo must not be published, even if it is imported."""
-        return self.is_archived or self.skipped is not None
+        return self.is_archived or self.lacks_flickr_json or self.skipped is not None
 
 
 def takeout_originals(stem: str) -> Iterator[tuple[str, int]]:

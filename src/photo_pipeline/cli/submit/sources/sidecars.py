@@ -82,6 +82,7 @@ class Sidecars:
         return ExportEntry(
             skipped=next((each.skipped for each in originals if each.skipped), None),
             is_archived=any(each.is_archived for each in originals),
+            lacks_flickr_json=bool(exports.flickr_names(name)),
         )
 
     def _takeout(self, name: str) -> ExportEntry | None:

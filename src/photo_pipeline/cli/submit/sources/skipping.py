@@ -217,7 +217,7 @@ class Skipped:
         subject = "1 photo is" if count == 1 else f"{count} photos are"
         return (
             f"{subject} imported as private: archived or not public in the export, "
-            "or in an Apple Photos library"
+            "without Flickr's JSON file, or in an Apple Photos library"
         )
 
 
