@@ -46,7 +46,7 @@ test: $(VENV)/.dev ## Run linters, type checks, the quick tests, and the main jo
 	@echo "running the checks and tests side by side; each part prints its output when it ends"
 	@$(SHOW_PROGRESS) $(MAKE) $(IN_PARTS) check quick-and-smoke
 
-test-quick: $(VENV)/.dev $(NODE_TOOLS) ## Run the unit tests that need no RabbitMQ, browser or large model; T=path runs a part
+test-quick: face-model $(NODE_TOOLS) ## Run the unit tests that need no RabbitMQ, browser or large model; T=path runs a part
 	$(PYTEST) -q -m quick $(or $(T),--numprocesses=auto --dist=loadfile tests/unit)
 
 # These libraries decode uploads, or work on their pixels.
