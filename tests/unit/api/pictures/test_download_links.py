@@ -286,6 +286,20 @@ async def test_changed_zip_resumes_only_with_its_own_etag(shoot: Shoot) -> None:
     assert (await shoot.get(url, Range="bytes=100-"))[2] == first[100:]
 
 
+async def test_changed_zip_resumes_with_if_match_as_in_firefox(shoot: Shoot) -> None:
+    url = await shoot.link()
+    _, first_headers, _ = await shoot.get(url)
+    await shoot.call("DELETE", "/photos/{id}")
+    _, headers, changed = await shoot.get(url)
+
+    status, _, rest = await shoot.get(url, Range="bytes=100-", If_Match=headers["ETag"])
+
+    assert (status, rest) == (206, changed[100:])
+    assert (await shoot.get(url, Range="bytes=100-", If_Match=first_headers["ETag"]))[0] == 412
+    for vague in ("*", f"{first_headers['ETag']}, {headers['ETag']}"):
+        assert (await shoot.get(url, Range="bytes=100-", If_Match=vague))[2] == changed
+
+
 async def test_link_without_any_photo_is_an_error(shoot: Shoot) -> None:
     url = await shoot.link(photos={"ids": [shoot.ids[1]]})
     await shoot.call("DELETE", "/photos/{id}")

@@ -121,8 +121,12 @@ async def _current_plan(request: web.Request, link: Download, share: Share) -> Z
 
 
 def _part(request: web.Request, link: Download, plan: ZipPlan) -> ByteRange:
-    """Return the range to send. curl and wget resume without ``If-Range``."""
-    if hdrs.IF_RANGE in request.headers or plan.etag == link.first_etag:
+    """Return the range to send, or the whole file if the client may have a part of another ZIP.
+
+    Chromium resumes with ``If-Range``, Firefox with ``If-Match``, and curl and wget with neither.
+    """
+    names_this_zip = request.headers.get(hdrs.IF_MATCH) == f'"{plan.etag}"'
+    if hdrs.IF_RANGE in request.headers or names_this_zip or plan.etag == link.first_etag:
         return requested_part(request, plan.etag, plan.size)
     return ByteRange(0, plan.size, plan.size, partial=False)
 
@@ -154,8 +158,8 @@ API_DOCS[fetch_download_link] = EndpointDoc(
     "credentials, and ends with the share. The response has a `Content-Length`.\n\n"
     "The ZIP omits the photos that the share no longer shows. If a photo is taken down or changed "
     "before its turn, or the share ends, the connection breaks. A `Range` applies if `If-Range` "
-    "matches, or, without that header, if the ZIP is as it was when the link was made. Otherwise "
-    "the response is the whole new ZIP.",
+    "or `If-Match` has the ZIP's `ETag`, or, without these headers, if the ZIP is as it was when "
+    "the link was made. Otherwise the response is the whole new ZIP, or `412` for `If-Match`.",
     parameters=(
         in_path("id", "The link's id.", "9f86d081884c7d65"),
         in_query(SECRET, "The link's secret.", TEXT),
