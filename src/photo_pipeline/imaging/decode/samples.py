@@ -123,12 +123,19 @@ def _append_bytes(values: NDArray[np.uint16], image: Image.Image) -> None:
 
 def _raw_mode(source: ImageFile) -> str:
     """Return Pillow's name for the layout of the file's pixels."""
+    raw_mode, *_ = _decoder_arguments(source)
+    return str(raw_mode)
+
+
+def _decoder_arguments(source: ImageFile) -> tuple[Any, ...]:
+    """Return the raw mode, and then the decoder's options, such as a PNG's interlacing."""
     arguments = source.tile[0].args if source.tile else None
-    return str(arguments[0] if isinstance(arguments, tuple) else arguments)
+    return arguments if isinstance(arguments, tuple) else (arguments,)
 
 
 def _decoded_as(data: bytes, raw_mode: str) -> Image.Image:
     source = reopened(data)
-    source.tile = [source.tile[0]._replace(args=raw_mode)]
+    _, *options = _decoder_arguments(source)
+    source.tile = [source.tile[0]._replace(args=(raw_mode, *options))]
     source.load()
     return source

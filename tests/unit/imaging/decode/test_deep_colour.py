@@ -30,17 +30,36 @@ LIGHT = LINEAR[LEVELS]
 ALPHA = 0.8
 LINEAR_PROFILE = icc_profiles.profile_from_cicp(SRGB, LINEAR_CURVE)
 GREY_PROFILE = bytes(imagecodecs.cms_profile("gray", gamma=1.0))
+ADAM7 = (
+    (0, 0, 8, 8), (4, 0, 8, 8), (0, 4, 4, 8), (2, 0, 4, 4), (0, 2, 2, 4), (1, 0, 2, 2), (0, 1, 1, 2)
+)  # fmt: skip
+"""The first column and row of each pass of an interlaced PNG, and the steps to the next ones."""
 
 
 def scaled(values: np.ndarray, bits: int = 16) -> np.ndarray:
     return np.rint(values * (2**bits - 1)).astype(np.uint16)
 
 
+def png_chunk(kind: bytes, content: bytes) -> bytes:
+    checksum = zlib.crc32(kind + content)
+    return struct.pack(">I", len(content)) + kind + content + struct.pack(">I", checksum)
+
+
 def png(values: np.ndarray, profile: bytes = LINEAR_PROFILE) -> bytes:
     data = bytes(imagecodecs.png_encode(scaled(values)))
-    chunk = b"iCCPname\0\0" + zlib.compress(profile)
-    framed = struct.pack(">I", len(chunk) - 4) + chunk + struct.pack(">I", zlib.crc32(chunk))
-    return data[:33] + framed + data[33:]
+    return data[:33] + png_chunk(b"iCCP", b"name\0\0" + zlib.compress(profile)) + data[33:]
+
+
+def interlaced_png(values: np.ndarray) -> bytes:
+    """Neither Pillow nor imagecodecs writes the seven passes of an interlaced PNG."""
+    plain = png(values)
+    samples = scaled(values).astype(">u2")
+    passes = (samples[top::down, left::right] for left, top, right, down in ADAM7)
+    rows = b"".join(b"\0" + row.tobytes() for pixels in passes for row in pixels)
+    header = png_chunk(b"IHDR", plain[16:28] + b"\1")
+    profile = plain[33 : plain.index(b"IDAT") - 4]
+    pixels = png_chunk(b"IDAT", zlib.compress(rows))
+    return plain[:8] + header + profile + pixels + png_chunk(b"IEND", b"")
 
 
 def avif(values: np.ndarray) -> bytes:
@@ -90,6 +109,7 @@ def float_tiff(values: np.ndarray) -> bytes:
 grey_png = partial(png, profile=GREY_PROFILE)
 FILES = [
     *((write, mode) for write in (png, avif, jpeg_xl) for mode in ("L", "LA", "RGB", "RGBA")),
+    *((interlaced_png, mode) for mode in ("L", "LA", "RGB", "RGBA")),
     *((heic, mode) for mode in ("L", "RGB", "RGBA")),
     *((write, "L") for write in (grey_png, grey_tiff, float_tiff)),
     (grey_png, "LA"),
