@@ -48,6 +48,8 @@ FIELDS: Final[dict[int, tuple[str, int]]] = {
     0xA434: ("lens_model", ASCII),
 }
 """Tag → metadata field, and the type that we write."""
+DEVICE_NAMES: Final = frozenset({0x010F, 0x0110, 0xA434})
+"""Make, model and lens. After the NUL that ends the name, cameras leave other data in the tag."""
 WINDOWS_TEXTS: Final = {0x9C9B: "title", 0x9C9C: "caption", 0x9C9E: "keywords", 0x9C9D: "creator"}
 """The tags of Windows Explorer, in UTF-16. Its lists are separated by semicolons."""
 READ_ONLY: Final = {0x9004: "digitized_at", 0x9012: "digitized_offset", 0x9291: "subsecond"}
@@ -184,8 +186,7 @@ def _count(file: BinaryIO, start: int) -> int:
 def _tags(directory: Directory) -> Iterator[Item]:
     for tag in directory:  # Pillow decodes a value only when it is asked for
         if tag in FIELDS:
-            field, type_ = FIELDS[tag]
-            yield Item(GROUPS[tag], field, _text(type_, directory[tag]))
+            yield _field_item(tag, directory[tag])
         elif tag in WINDOWS_TEXTS:
             text = directory.raw[tag].decode("utf-16-le", "ignore")
             field = WINDOWS_TEXTS[tag]
@@ -202,6 +203,13 @@ def _tags(directory: Directory) -> Iterator[Item]:
                 yield Item(Group.TECHNICAL)
         elif tag != IFD.Exif and tag not in NESTED:
             yield Item(GROUPS.get(tag, Group.TECHNICAL))
+
+
+def _field_item(tag: int, value: Any) -> Item:
+    field, type_ = FIELDS[tag]
+    if tag in DEVICE_NAMES and isinstance(value, str):
+        value, _, _ = value.partition("\0")
+    return Item(GROUPS[tag], field, _text(type_, value))
 
 
 class _Recorder(io.BytesIO):
@@ -241,10 +249,12 @@ def has_hidden_bytes(data: bytes) -> bool:
 
 
 def _is_longer_than_its_text(directory: Directory, tag: int) -> bool:
-    """Return whether a tag has more bytes than the text or number that ``_text`` reads from it."""
+    """Return whether a tag has more bytes than the text or number that is read from it."""
     _, type_ = FIELDS[tag]
     text = _text(type_, directory[tag])
     value = directory.raw[tag].rstrip(b"\0 ")
+    if tag in DEVICE_NAMES and b"\0" in value:
+        return True
     return len(value) > max(NUMBER_BYTES, len(text.encode()))
 
 

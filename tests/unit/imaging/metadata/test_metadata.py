@@ -556,6 +556,20 @@ def test_an_undeclared_credit_is_read_and_published(write: Any, text: str, encod
     assert read_metadata(rendition.data).fields == {"copyright": text}
 
 
+@pytest.mark.parametrize("field", ["make", "model", "lens_model"])
+@pytest.mark.parametrize("rest", ["7", "609900102632\0\0P"])
+def test_name_of_a_camera_or_lens_ends_at_its_first_nul(field: str, rest: str) -> None:
+    exif = make_exif({field: f"NX 16\0{rest}"})
+    photo = save(Image.new("RGB", (8, 8)), "JPEG", exif=b"Exif\0\0" + exif)
+    metadata = read_metadata(photo)
+    assert metadata.fields == {field: "NX 16"}
+    assert privacy(photo, metadata, metadata.fields).found  # a rendition must not have the rest
+
+
+def test_copyright_keeps_the_part_of_its_editor() -> None:
+    assert read_metadata(with_exif(b"Ada\0Bob\0")).fields == {"copyright": "Ada; Bob"}
+
+
 def test_a_legacy_text_is_read_beside_the_utf_8_mark_of_its_packet() -> None:
     packet = make_xmp({"copyright": "NAME"}).replace(b"NAME", "© Ольга Смирнова".encode("cp1251"))
     assert "\ufeff".encode() in packet
