@@ -1,11 +1,12 @@
 """Texts of unknown encoding."""
 
-from hypothesis import example, given
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from photo_pipeline.runtime.text.legacy_encodings import guess_text
 
 
+@settings(deadline=None)  # chardet loads its models during the first call that needs them
 @given(st.text())
 @example("GIF89a Müller")
 @example("<meta charset='windows-1251'>Müller")
@@ -14,6 +15,7 @@ def test_valid_utf_8_is_never_misread(text: str) -> None:
     assert guess_text(text.encode()).removeprefix("\ufeff") == text.removeprefix("\ufeff")
 
 
+@settings(deadline=None)
 @given(st.binary())
 def test_any_bytes_become_text_that_can_be_stored(data: bytes) -> None:
     assert guess_text(data).encode().decode() == guess_text(data)
