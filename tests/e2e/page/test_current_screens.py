@@ -1,8 +1,10 @@
 """The web UI shows, and acts on, what is true: also on a second visit, and in a second tab."""
 
 import asyncio
+import json
 import re
 from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from typing import Any
 from uuid import uuid4
@@ -10,11 +12,19 @@ from uuid import uuid4
 import pytest
 from playwright.async_api import Page, Route, WebSocketRoute, expect
 
-from support.browser import expect_stream, intercept, sign_in, sign_out, violations
+from support.browser import (
+    DEADLINE_MS,
+    expect_stream,
+    intercept,
+    route_once,
+    sign_in,
+    sign_out,
+    violations,
+)
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.servers.processes import RoleProcess
-from support.waiting import until
+from support.waiting import DEADLINE_S, until
 
 CAT = (SAMPLES / "cat-small.jpg").read_bytes()
 NAMES = ".gallery .tile .caption"
@@ -59,6 +69,28 @@ class Site:
     async def search(self, terms: str = "") -> None:
         await self.open(f"photos?owner={self.owner}&{terms}")
 
+    @asynccontextmanager
+    async def missed_event(self, event_type: str) -> AsyncIterator[None]:
+        """Let the stream of the web UI that the block loads begin only after the block's event."""
+        streams: list[WebSocketRoute] = []
+        await self.page.route_web_socket("**/ws?*", lambda socket: streams.append(socket))  # noqa: PLW0108
+        async with self.operator.stream("/ws") as events:
+            await events.receive_json(timeout=DEADLINE_S)  # the snapshot
+            yield
+            event: dict[str, Any] = {}
+            while (event.get("type"), event.get("owner")) != (event_type, self.owner):
+                event = await events.receive_json(timeout=DEADLINE_S)
+        await until(lambda: streams)
+        stream = streams[-1]
+
+        def forward(text: str | bytes) -> None:
+            frame = json.loads(text)
+            if frame["type"] == "snapshot":
+                frame["photos"] = []  # as for a photo that is not among the newest
+            stream.send(json.dumps(frame))
+
+        stream.connect_to_server().on_message(forward)
+
 
 @pytest.fixture
 async def site(shared_pipeline: RoleProcess, page: Page) -> AsyncIterator[Site]:
@@ -67,12 +99,19 @@ async def site(shared_pipeline: RoleProcess, page: Page) -> AsyncIterator[Site]:
         yield Site(Caller(http, shared_pipeline.url, OPERATOR), uuid4().hex, page)
 
 
+async def _sign_out_both(tab: Page, other_tab: Page) -> None:
+    """Sign out in *tab*. A refused request may show the sign-in form even before a tab reloads."""
+    async with tab.expect_event("load"), other_tab.expect_event("load"):
+        await sign_out(tab)
+    for each in (tab, other_tab):
+        await expect(each.get_by_label("API key or token")).to_be_visible()
+
+
 async def test_repeated_search_finds_photos_that_were_tagged_since(site: Site, page: Page) -> None:
     ids = await site.upload("a.jpg", "b.jpg", "c.jpg")
-    await site.search()
+    async with expect_stream(page):
+        await site.search()
     await expect(page.locator(NAMES)).to_have_count(3)
-    await site.change(ids[2], alt_text="Live")
-    await expect(page.get_by_alt_text("Live")).to_be_visible()  # the stream has begun
     await site.search("q=portfolio")
     await expect(page.get_by_role("heading", name="No matching photos")).to_be_visible()
     await page.get_by_role("button", name="Remove filter: portfolio").click()
@@ -123,7 +162,8 @@ async def test_list_follows_a_changed_credit(site: Site, page: Page) -> None:
 
 async def test_action_waits_until_changed_photos_are_checked(site: Site, page: Page) -> None:
     moved, _ = await site.upload("a.jpg", "b.jpg", creator="Ana")
-    await site.search("creator=Ana")
+    async with expect_stream(page):  # only the stream can show the change while the check waits
+        await site.search("creator=Ana")
     await page.get_by_role("checkbox", name="Select 2 photos").check()
     pressed = asyncio.Event()
 
@@ -150,7 +190,8 @@ async def test_counts_of_a_partly_loaded_search_follow_changes(site: Site, page:
             await route.continue_(url=url.replace("limit=200", "limit=2"))
 
     await intercept(page, re.compile(r"/photos\?.*limit=200&partial"), load_only_two)
-    await site.search("creator=Ana")
+    async with expect_stream(page):
+        await site.search("creator=Ana")
     await page.get_by_role("checkbox", name="Select 3 photos").check()
     await expect(page.get_by_text("3 selected")).to_be_visible()
     await site.change(unloaded, creator="Bob")
@@ -199,13 +240,71 @@ async def test_list_of_uploads_outlasts_a_cached_response(site: Site, page: Page
 
 async def test_deletion_before_the_stream_begins_is_noticed(site: Site, page: Page) -> None:
     deleted, _ = await site.upload("a.jpg", "b.jpg")
-    streams = asyncio.Queue[WebSocketRoute]()
-    await page.route_web_socket("**/ws?*", lambda socket: streams.put_nowait(socket))  # noqa: PLW0108
-    await site.search()
-    await expect(page.locator(NAMES)).to_have_count(2)
-    await site.operator.json(f"/photos/{deleted}", "DELETE", 202)
-    (await streams.get()).connect_to_server()
+    async with site.missed_event("photo.deleted"):
+        await site.search()
+        await expect(page.locator(NAMES)).to_have_count(2)
+        await site.operator.json(f"/photos/{deleted}", "DELETE", 202)
     await expect(page.locator(NAMES)).to_have_text(["b.jpg"])
+
+
+@pytest.mark.parametrize(
+    ("route", "before", "after"),
+    [
+        ("photos/{id}", "Make private", "Undo rejection"),
+        ("uploads/{owner}", "1 ready", "1 rejected"),
+        ("review/decisions?owner={owner}", "No matching decisions", "Show 1 new decision"),
+    ],
+)
+async def test_rejection_before_the_stream_begins_is_noticed(
+    site: Site, page: Page, route: str, before: str, after: str
+) -> None:
+    (photo_id,) = await site.upload("a.jpg", batch=site.owner)
+    async with site.missed_event("photo.rejected"):
+        await site.open(route.format(id=photo_id, owner=site.owner))
+        await expect(page.locator("main")).to_contain_text(before)
+        await site.operator.decide(photo_id, "reject")
+    await expect(page.locator("main")).to_contain_text(after)
+
+
+async def test_trash_notices_a_deletion_before_the_stream_begins(site: Site, page: Page) -> None:
+    (photo_id,) = await site.upload("a.jpg")
+    async with site.missed_event("photo.deleted"):
+        await site.open(f"trash?owner={site.owner}")
+        await expect(page.get_by_text("No photos in the trash match")).to_be_visible()
+        await site.operator.json(f"/photos/{photo_id}", "DELETE", 202)
+    await expect(page.locator(".trash li")).to_have_count(1)
+
+
+async def test_photo_shows_a_change_that_overtakes_its_first_read(site: Site, page: Page) -> None:
+    async with expect_stream(page), page.expect_websocket() as opened:
+        await site.open("trash")
+    socket = await opened.value
+    (photo_id,) = await site.upload("a.jpg")
+    is_read, may_respond = asyncio.Event(), asyncio.Event()
+
+    async def respond_late(route: Route) -> None:
+        response = await route.fetch()
+        is_read.set()
+        await may_respond.wait()
+        await route.fulfill(response=response)
+
+    await route_once(page, f"**/status/{photo_id}", respond_late)
+    await site.open(f"photos/{photo_id}")
+    await until(is_read.is_set)
+    async with socket.expect_event("framereceived", lambda frame: "Changed" in frame):
+        await site.change(photo_id, private=True, alt_text="Changed")
+    await page.evaluate("new Promise(requestAnimationFrame)")  # the views have seen the event
+    may_respond.set()
+    await expect(page.locator(".visibility").get_by_role("heading")).to_have_text("Private")
+
+
+async def test_blocklist_follows_another_moderator(site: Site, page: Page) -> None:
+    await site.open(f"review/blocklist?label={site.owner}")
+    await expect(page.get_by_text("No entry has exactly this label.")).to_be_visible()
+    entry = {"label": site.owner, "pictures": [{"sha256": site.owner * 2}]}
+    await site.operator.json("/known", "POST", json=entry)
+    await page.evaluate("document.dispatchEvent(new Event('visibilitychange'))")
+    await expect(page.locator(".log li b")).to_have_text([site.owner])
 
 
 async def test_other_tab_forgets_the_former_user(site: Site, page: Page) -> None:
@@ -218,9 +317,7 @@ async def test_other_tab_forgets_the_former_user(site: Site, page: Page) -> None
     await site.open("photos")
     await page.get_by_role("link", name="secret.jpg").click()
     await expect(page.get_by_role("heading", name="secret.jpg")).to_be_visible()
-    await sign_out(other_tab)
-    for tab in (page, other_tab):  # both reload
-        await expect(tab.get_by_label("API key")).to_be_visible()
+    await _sign_out_both(other_tab, page)
     async with page.expect_event("load"):
         await sign_in(other_tab, second.url, second.secret)
     await site.open("photos")
@@ -257,7 +354,7 @@ async def test_decision_says_that_its_toast_has_undone_it(site: Site, page: Page
     await page.get_by_role("button", name="Reject").click()
     await page.get_by_role("dialog").get_by_role("button", name="Nudity").click()
     undo = page.locator("#toast").get_by_role("button", name="Undo")
-    await undo.focus()  # so that the toast stays
+    await expect(undo).to_be_visible()
     await site.open(f"review/decisions?owner={site.owner}")
     row = page.locator(".log li")
     await expect(row.get_by_role("button", name="Undo")).to_be_visible()
@@ -297,7 +394,7 @@ async def test_review_shows_a_read_that_later_changes_overlap(site: Site, page: 
     reads: list[Route] = []
     await intercept(page, re.compile(r"/review\?"), reads.append)
     await page.clock.install()
-    async with page.expect_websocket() as opened:
+    async with expect_stream(page), page.expect_websocket() as opened:
         await site.open("review")
     socket = await opened.value
     await until(lambda: reads)
@@ -315,23 +412,22 @@ async def test_other_tab_follows_a_sign_in(site: Site, page: Page) -> None:
     other = await page.context.new_page()
     await other.goto(f"{site.operator.url}/#/uploads")
     await expect(other.get_by_role("button", name="Account:")).to_be_visible()
-    await sign_out(page)
-    for tab in (page, other):
-        await expect(tab.get_by_label("API key or token")).to_be_visible()
+    await _sign_out_both(page, other)
     await sign_in(page, site.operator.url, OPERATOR)
     await expect(other.locator("body")).to_have_attribute("data-view", "uploads")
     await other.close()
 
 
 async def test_dock_follows_a_hold_and_spares_the_focus(site: Site, page: Page) -> None:
-    await site.open("photos")
+    async with expect_stream(page):
+        await site.open("photos")
     async with page.expect_file_chooser() as chooser:
         await page.get_by_role("button", name="Upload", exact=True).click()
     async with page.expect_response("**/upload/") as upload:
         await (await chooser.value).set_files(SAMPLES / "cat-small.jpg")
     photo_id = (await upload.value).headers["location"].rpartition("/")[2]
     dock = page.locator(".dock")
-    await expect(dock).to_contain_text("1 photo ready")
+    await expect(dock).to_contain_text("1 photo ready", timeout=DEADLINE_MS)
 
     await site.open(f"photos/{photo_id}")
     await page.locator(".metadata summary").wait_for()

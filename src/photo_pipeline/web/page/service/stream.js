@@ -17,6 +17,8 @@ export function onStream(name, listener) {
   events.addEventListener(name, handle);
   return () => events.removeEventListener(name, handle);
 }
+/** Call *read* when the stream has begun, because it reports no change between a view's first read and its own start. */
+export const onStreamBegun = (read) => onStream("begun", () => read());
 const emit = (name, detail) => events.dispatchEvent(new CustomEvent(name, { detail }));
 
 let socket = null;

@@ -2,7 +2,7 @@
 
 import { currentList, forgetList } from "./lists.js";
 import { forgetUnknown, merge, photos, refresh } from "./photos.js";
-import { onStream } from "./stream.js";
+import { onStream, onStreamBegun } from "./stream.js";
 
 const RESPONSE_TIMEOUT_MS = 600; // an upload's response arrives within this time after its first event
 
@@ -34,7 +34,7 @@ function read({ photo_id: id, type, revision, photo }) {
   if (currentList()?.covers({ id, order: id }) && !photos.has(id)) refresh(id).catch(() => {});
 }
 
-onStream("begun", () => currentList()?.catchUp());
+onStreamBegun(() => currentList()?.catchUp());
 
 // After a long sleep the stream restarts: read the list again.
 onStream("restarted", () => {

@@ -4,6 +4,7 @@ import { readChosen } from "../service/chosen.js";
 import { now } from "../service/clock.js";
 import { held, listen } from "../service/photos.js";
 import { cannotRead } from "../service/session.js";
+import { onStreamBegun } from "../service/stream.js";
 import { keepRecord, recordOf } from "./records.js";
 
 const MAX_PHOTOS = 10_000;
@@ -50,6 +51,15 @@ class Batch {
   /** Read its photos from the service, unless they are known. */
   async read() {
     if (this.complete && (this.leaving || Date.now() - this.#readAt < FRESH_MS)) return;
+    await this.#readPhotos();
+  }
+
+  /** Read its photos again, if they were read before. */
+  catchUp() {
+    if (this.#readAt) this.#readPhotos();
+  }
+
+  async #readPhotos() {
     this.#readAt = Date.now();
     try {
       (await readChosen({ batch: this.id }, { limit: MAX_PHOTOS })).forEach((photo) => this.photos.add(photo));
@@ -150,4 +160,8 @@ export function newBatch(chosen) {
 
 listen((changed) => {
   for (const photo of changed) open.get(photo.batch)?.photos.add(photo);
+});
+
+onStreamBegun(() => {
+  for (const batch of open.values()) batch.catchUp();
 });

@@ -9,8 +9,9 @@ import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
 import { emptyView, go, linkButton } from "../../parts/ui.js";
 import { deletePhotos } from "../../service/deletion.js";
-import { listen, photos } from "../../service/photos.js";
+import { listen, photos, refresh } from "../../service/photos.js";
 import { tokenOwner } from "../../service/session.js";
+import { onStreamBegun } from "../../service/stream.js";
 import { actions } from "./actions.js";
 import { facts } from "./facts.js";
 import { photoKeys } from "./keys.js";
@@ -40,6 +41,7 @@ export function PhotoView({ id }) {
     state.findNeighbours();
     return listen((changed) => state.photosChanged([...changed]));
   }, [state]);
+  useLayoutEffect(() => onStreamBegun(() => refresh(id).catch(() => {})), [id]);
   useTitle(state.photo?.filename || t("photo.title"));
   useKeys(photoKeys(state, root, { turnTo, remove, editTexts }));
   // After a change of the photo, scroll to its notice at the top. A photo that is still being read has none.

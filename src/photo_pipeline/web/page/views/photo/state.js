@@ -103,7 +103,8 @@ export class PhotoState {
 
   /** @param {Photo[]} changed */
   photosChanged(changed) {
-    const isStale = this.document && photos.get(this.id)?.revision !== this.document.revision;
+    // The response to the first read may be older than a change that arrives before it.
+    const isStale = !this.document || photos.get(this.id)?.revision !== this.document.revision;
     const hasChanged = isStale && changed.some((one) => one.id === this.id);
     if (hasChanged || changed.some((one) => this.#isOutdatedCopy(one))) this.read();
     this.findNeighbours(changed);

@@ -1,13 +1,14 @@
 // The blocklist, newest first, with a button that removes an entry.
 
 import { openConfirmation } from "../../parts/confirmation.js";
-import { useFocusFallback, useReader } from "../../parts/hooks.js";
+import { useFocusFallback, useMount, useReader } from "../../parts/hooks.js";
 import { h, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
 import { button, dayAndTime, go, toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
+import { onCounts } from "../../service/counts.js";
 import { readItems } from "../../service/pages.js";
 import { decisionsUrl, moderatorName } from "./facts.js";
 import { tabs } from "./tabs.js";
@@ -24,6 +25,7 @@ export function BlocklistView({ query }) {
   const [result, read] = useReader(() => readEntries(label, limit), [limit]);
   const root = useRef(null);
   useTitle(t("review.ways.blocklist"));
+  useMount(() => onCounts(read)); // the stream has no events of the blocklist
   useFocusFallback(root, () => root.current.querySelector("h1").focus({ preventScroll: true }));
 
   function content() {

@@ -59,9 +59,16 @@ function filterChips(filters) {
 
 function DecisionList({ filters, reload }) {
   const [{ entries, cursor, error }, setLog] = useState({ entries: null, cursor: null, error: null });
-  const [latest, readLatest] = useReader(async () => entries && readLatestOf(filters, entries).catch(() => latest));
+  const [changes, setChanges] = useState(0);
+  const countChange = () => setChanges((n) => n + 1);
+  // A change may arrive before the first page, which then lacks it.
+  const needsCheck = entries !== null && changes > 0;
+  const [latest] = useReader(
+    async () => (needsCheck ? readLatestOf(filters, entries).catch(() => latest) : null),
+    [needsCheck, changes],
+  );
   useMount(readMore);
-  useMount(() => onChanges(() => true, readLatest));
+  useMount(() => onChanges(() => true, countChange));
 
   async function readMore() {
     const terms = Object.entries({ ...filters, cursor }).filter(([, value]) => value);

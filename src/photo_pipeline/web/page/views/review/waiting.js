@@ -6,7 +6,7 @@ import { idAfter } from "../../service/ids.js";
 import { listen } from "../../service/photos.js";
 import { batched } from "../../service/reads.js";
 import { may } from "../../service/session.js";
-import { onStream } from "../../service/stream.js";
+import { onStream, onStreamBegun } from "../../service/stream.js";
 import { allSent, undecided } from "./verdicts.js";
 
 export const PAGE = 50;
@@ -40,6 +40,7 @@ export function onChanges(isShown, read) {
   if (!may("read")) return onCounts(soon);
   const subscriptions = [
     listen((changed) => [...changed].some(({ id, moderation }) => moderation || isShown(id)) && soon()),
+    onStreamBegun(read),
     onStream("reports", soon),
     onStream("unknown", ({ photo_id: id }) => isShown(id) && soon()), // such as a photo in the trash
   ];

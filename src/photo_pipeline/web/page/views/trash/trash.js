@@ -9,7 +9,7 @@ import { button } from "../../parts/ui.js";
 import { listen } from "../../service/photos.js";
 import { batched } from "../../service/reads.js";
 import { trashMs } from "../../service/session.js";
-import { onStream } from "../../service/stream.js";
+import { onStream, onStreamBegun } from "../../service/stream.js";
 import { readTrash, TRASH_PAGE } from "../../service/trash.js";
 import { filterForm, nothingFoundText, readTerms } from "./filters.js";
 import { TrashList } from "./list.js";
@@ -70,6 +70,7 @@ function onTrashChanges(isListed, read) {
   const subscriptions = [
     listen((changed) => [...changed].some(({ status }) => status === "deleted") && readSoon()),
     onStream("unknown", ({ type, photo_id: id }) => (TRASH_EVENTS.includes(type) || isListed(id)) && readSoon()),
+    onStreamBegun(read),
   ];
   return () => {
     for (const unsubscribe of subscriptions) unsubscribe();
