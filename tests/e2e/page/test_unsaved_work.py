@@ -42,6 +42,12 @@ class Site:
     async def open(self, route: str) -> None:
         await self.page.goto(f"{self.url}/#/{route.format(self.id)}")
 
+    async def open_from_gallery(self) -> None:
+        """Open the photo after the web UI has started, because the start replaces the view."""
+        await self.open("photos")
+        await expect(self.page.locator("a.tile").first).to_be_visible()
+        await self.open("photos/{}")
+
     async def status(self) -> Any:
         return await self.client.status(self.id)
 
@@ -114,8 +120,7 @@ async def test_cover_asks_before_it_loses_a_region(site: Site, page: Page) -> No
 
 async def test_editor_survives_a_drag_and_asks_before_back(site: Site, page: Page) -> None:
     editor = page.locator("dialog.editor")
-    await site.open("photos")
-    await site.open("photos/{}")
+    await site.open_from_gallery()
     await site.button("Edit").click()
     await editor.get_by_label("Width").hover()
     await page.mouse.down()
@@ -135,8 +140,7 @@ async def test_editor_survives_a_drag_and_asks_before_back(site: Site, page: Pag
 
 
 async def test_back_closes_a_dialog_without_changes(site: Site, page: Page) -> None:
-    await site.open("photos")
-    await site.open("photos/{}")
+    await site.open_from_gallery()
     await site.button("Edit").click()
     await page.go_back()
     await expect(page.locator("body")).to_have_attribute("data-view", "photos")
