@@ -3,11 +3,11 @@
 The first argument of ``_number``, ``_text`` and ``_bytes`` is a field number from ``onnx.proto3``
 (ONNX IR version 8).
 
-The package ``onnx`` writes the same bytes, but its import takes 18 MB and over half a second, which
-every child process of ``detect`` would pay. The child builds the NSFW model and SigLIP's extension
-whenever it starts. These cannot be built once and stored: the folder of models may be read-only,
-and only files with a pinned hash are trusted there. An operator's weights have no such hash, and
-the extension's bytes vary between processors.
+The package ``onnx`` writes the same bytes, but its import takes 20 MB, and loading SigLIP's image
+model with it takes 230 MB more. Every child process of ``detect`` would pay that, because it builds
+the NSFW model and SigLIP's extension whenever it starts. These cannot be built once and stored: the
+folder of models may be read-only, and only files with a pinned hash are trusted there. An
+operator's weights have no such hash, and the extension's bytes vary between processors.
 """
 
 import struct
