@@ -308,9 +308,6 @@ async def test_text_that_is_changed_back_during_its_save_wins(
 
 
 async def test_stalled_save_fails_and_is_repeated(site: Site, page: Page) -> None:
-    await page.clock.install()
-    await site.edit_texts()
-    await page.locator("#text-title").fill("Harbour")
     hung = asyncio.Event()
 
     async def hang_once(route: Route) -> None:
@@ -320,6 +317,9 @@ async def test_stalled_save_fails_and_is_repeated(site: Site, page: Page) -> Non
             hung.set()
 
     await intercept(page, f"**/photos/{site.id}", hang_once)
+    await page.clock.install()
+    await site.edit_texts()
+    await page.locator("#text-title").fill("Harbour")
     await page.keyboard.press("Enter")
     await until(hung.is_set)
     await expect(page.locator("#state-title")).to_have_text("Saving…")

@@ -103,9 +103,9 @@ async def test_undo_works_after_a_lost_response(review: Review, page: Page) -> N
         await route.fetch()
         await route.abort()
 
+    await route_once(page, f"**/review/{review.ids[0]}", lose)
     await review.open(page)
     await _look(page)
-    await route_once(page, f"**/review/{review.ids[0]}", lose)
     await page.keyboard.press("a")
     await expect(page.locator("#toast")).to_contain_text("was not confirmed")
     assert await review.verdicts() == ["approved", "review"]
