@@ -305,6 +305,7 @@ async def _follow(page: Page, streams: list[WebSocketRoute], gallery: Gallery) -
     captions = page.locator(".tile .caption")
     await expect(captions).to_have_text(names)
     await expect(page.locator(".day h2").first).to_have_text("16 November 2025")
+    await until(lambda: streams)
 
     async def arrive(name: str, tags: Sequence[str], at: datetime) -> None:
         photo_id = await gallery.add(name, tags, (), at)
