@@ -165,6 +165,10 @@ async def intercept(
                 await route.abort()
 
     await page.route(url, handle)
+    # Chromium confirms a page's first route before the page uses it. A request in between goes past
+    # the route, and Playwright reports neither it nor its response. So wait for the page itself.
+    with suppress(Error):  # the page may be reloading
+        await page.evaluate("0")
 
 
 async def route_once(
