@@ -1,6 +1,8 @@
 """Encode pictures, and rotate them."""
 
 import io
+import struct
+import zlib
 from typing import Any, Final
 
 import numpy as np
@@ -39,3 +41,9 @@ def gaussian_noise(size: tuple[int, int], sigma: float, seed: int = 0) -> Image.
 def as_stored(image: Image.Image, orientation: int) -> Image.Image:
     """Rotate an upright picture as a camera stores it with this *orientation* in its EXIF."""
     return image.transpose(_STORED[orientation]) if orientation in _STORED else image
+
+
+def png_chunk(kind: bytes, content: bytes) -> bytes:
+    """Return a PNG chunk with its length and checksum."""
+    checksum = zlib.crc32(kind + content)
+    return struct.pack(">I", len(content)) + kind + content + struct.pack(">I", checksum)

@@ -337,7 +337,7 @@ async def test_photos_that_are_not_deleted_come_back(open_page: Open) -> None:
 
         await intercept(page, "**/jobs", hurry)
         await page.keyboard.press("Control+a")
-        await expect(page.get_by_text("3 selected")).to_be_visible()  # and the route is in force
+        await expect(page.get_by_text("3 selected")).to_be_visible()
         await page.keyboard.press("Delete")
         await expect(page.get_by_text("Could not delete the photos: no database")).to_be_visible()
         await expect(page.locator(".tile")).to_have_count(3)

@@ -32,7 +32,7 @@ from photo_pipeline.imaging.scale import fit, shrink
 from support.dng import dng
 from support.jpeg_xl import jxl
 from support.paths import ROOT
-from support.pictures import gaussian_noise, save
+from support.pictures import gaussian_noise, png_chunk, save
 from support.wide_gamut import display_p3, p3_to_srgb, srgb_profile
 
 RED, GREEN, BLUE = (255, 0, 0), (0, 160, 0), (0, 0, 255)
@@ -106,11 +106,6 @@ def is_grid(image: Image.Image, tolerance: int = 40) -> bool:
 
 def probed(data: bytes, max_pixels: int = NO_LIMIT) -> Probe:
     return probe(io.BytesIO(data), max_pixels)
-
-
-def png_chunk(kind: bytes, body: bytes) -> bytes:
-    crc = zlib.crc32(kind + body)
-    return struct.pack(">I", len(body)) + kind + body + struct.pack(">I", crc)
 
 
 def huge_png(width: int, height: int) -> bytes:

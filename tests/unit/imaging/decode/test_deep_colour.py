@@ -20,7 +20,7 @@ from photo_pipeline.imaging.decode.colour_spaces import icc_profiles
 from photo_pipeline.imaging.decode.colour_spaces.icc_curves import apply_curve
 from photo_pipeline.imaging.decode.opening import open_noted
 from photo_pipeline.imaging.decode.orientation import upright
-from support.pictures import save
+from support.pictures import png_chunk, save
 
 SRGB, BT2020 = 1, 9
 LINEAR_CURVE = 8
@@ -38,11 +38,6 @@ ADAM7 = (
 
 def scaled(values: np.ndarray, bits: int = 16) -> np.ndarray:
     return np.rint(values * (2**bits - 1)).astype(np.uint16)
-
-
-def png_chunk(kind: bytes, content: bytes) -> bytes:
-    checksum = zlib.crc32(kind + content)
-    return struct.pack(">I", len(content)) + kind + content + struct.pack(">I", checksum)
 
 
 def png(values: np.ndarray, profile: bytes = LINEAR_PROFILE) -> bytes:

@@ -14,46 +14,42 @@ from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.pipeline.stages import load
 from support.paths import SAMPLES
-from support.pictures import save
+from support.pictures import png_chunk, save
 
 GREY, RGB, PALETTE = 0, 2, 3  # colour types
 RED, GREEN = b"\xff\0\0", b"\0\xff\0"
-
-
-def chunk(kind: bytes, data: bytes) -> bytes:
-    return struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
 
 
 def apng(colour_type: int, chunks: bytes, *frames: tuple[int, int, bytes, int, int]) -> bytes:
     """Return an animation of 3 x 1 pixels. A frame has left, width, pixels, disposal and blend."""
     parts = [
         b"\x89PNG\r\n\x1a\n",
-        chunk(b"IHDR", struct.pack(">2I5B", 3, 1, 8, colour_type, 0, 0, 0)),
-        chunk(b"acTL", struct.pack(">2I", len(frames), 0)),
+        png_chunk(b"IHDR", struct.pack(">2I5B", 3, 1, 8, colour_type, 0, 0, 0)),
+        png_chunk(b"acTL", struct.pack(">2I", len(frames), 0)),
         chunks,
     ]
     for index, (left, width, pixels, disposal, blend) in enumerate(frames):
         number = max(0, 2 * index - 1)
         control = struct.pack(">5I2H2B", number, width, 1, left, 0, 1, 2, disposal, blend)
-        parts.append(chunk(b"fcTL", control))
+        parts.append(png_chunk(b"fcTL", control))
         data = zlib.compress(b"\0" + pixels)
         if index == 0:
-            parts.append(chunk(b"IDAT", data))
+            parts.append(png_chunk(b"IDAT", data))
         else:
-            parts.append(chunk(b"fdAT", struct.pack(">I", number + 1) + data))
-    return b"".join([*parts, chunk(b"IEND", b"")])
+            parts.append(png_chunk(b"fdAT", struct.pack(">I", number + 1) + data))
+    return b"".join([*parts, png_chunk(b"IEND", b"")])
 
 
 def alphas(image: Image.Image) -> list[int]:
     return list(image.convert("RGBA").getchannel("A").tobytes())
 
 
-BLACK_AND_WHITE = chunk(b"PLTE", b"\0\0\0\xff\xff\xff\x80\x80\x80")
+BLACK_AND_WHITE = png_chunk(b"PLTE", b"\0\0\0\xff\xff\xff\x80\x80\x80")
 KINDS = {
-    "rgb": (RGB, chunk(b"tRNS", b"\0\0\0\0\0\x10"), b"\0\0\0", b"\0\0\x10"),
-    "grey": (GREY, chunk(b"tRNS", b"\0\x10"), b"\0", b"\x10"),
-    "index": (PALETTE, BLACK_AND_WHITE + chunk(b"tRNS", b"\xff\0"), b"\0", b"\1"),
-    "alphas": (PALETTE, BLACK_AND_WHITE + chunk(b"tRNS", b"\xff\x80\0"), b"\0", b"\2"),
+    "rgb": (RGB, png_chunk(b"tRNS", b"\0\0\0\0\0\x10"), b"\0\0\0", b"\0\0\x10"),
+    "grey": (GREY, png_chunk(b"tRNS", b"\0\x10"), b"\0", b"\x10"),
+    "index": (PALETTE, BLACK_AND_WHITE + png_chunk(b"tRNS", b"\xff\0"), b"\0", b"\1"),
+    "alphas": (PALETTE, BLACK_AND_WHITE + png_chunk(b"tRNS", b"\xff\x80\0"), b"\0", b"\2"),
 }
 """A colour type with its chunks, an opaque black pixel, and a transparent one."""
 
