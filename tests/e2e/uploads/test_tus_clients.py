@@ -11,6 +11,7 @@ from datetime import timedelta
 from hashlib import sha256
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 import pytest
 from playwright.async_api import Page
@@ -110,7 +111,10 @@ async def test_tuspy_finishes_despite_cuts_and_a_kill(roles: Fleet, tmp_path: Pa
         client = Tuspy(f"{bad.proxy.url}/tus/")
         uploader = client.uploader(file_stream=file, retries=20, retry_delay=0)
         await asyncio.to_thread(uploader.upload)
-    await bad.check(uploader.request.response_headers["photo-id"])
+    # The last cut can take the last response, and tuspy keeps no header of its own HEAD.
+    tus = TusClient(Caller(roles.http, bad.apis[0].url))
+    finished = await tus.send("HEAD", urlsplit(uploader.url).path)
+    await bad.check(finished.headers["Photo-Id"])
 
 
 async def test_web_ui_finishes_despite_cuts_a_kill_and_a_reload(
