@@ -70,6 +70,28 @@ async def test_roles_that_start_at_once_agree_on_one_folder(
     await _role(database, tmp_path).refresh()
 
 
+@pytest.mark.parametrize("was_stored", [False, True])
+async def test_a_claim_during_an_election_leaves_one_id_file(
+    database: Database, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, was_stored: bool
+) -> None:
+    early = _role(database, tmp_path)
+    put = early.records.put
+
+    async def interrupted(record, *, instead_of):
+        if was_stored:
+            await put(record, instead_of=instead_of)
+        raise StoreUnavailableError("not primary")
+
+    with monkeypatch.context() as patch:
+        patch.setattr(early.records, "put", interrupted)
+        with pytest.raises(StoreUnavailableError):
+            await early.refresh()
+    await _role(database, tmp_path).refresh()
+    await early.refresh()
+
+    assert [file.stem for file in _ids(tmp_path)] == [(await early.records.find()).id]
+
+
 async def test_only_one_of_two_concurrent_folders_is_accepted(
     database: Database, tmp_path: Path
 ) -> None:

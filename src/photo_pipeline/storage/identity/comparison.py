@@ -111,6 +111,7 @@ class StorageIdentity:
     restore_marker: RestoreMarker | None = None
     heartbeat: Heartbeat | None = None
     _new_id: str = field(default_factory=lambda: uuid4().hex)
+    _claimed_id: str | None = None  # its file is written, but the record may not name it
     _lock: asyncio.Lock = field(default_factory=asyncio.Lock)
     _compared_at: float = float("-inf")
     _looked_at: float = float("-inf")  # when the last look for a restore began
@@ -281,6 +282,8 @@ class StorageIdentity:
         """
         while True:  # start again if another role changes the record before the claim below
             record = await self.records.find()
+            if record is not None:
+                await self._close_claim(record)
             id_file_size = None if record is None else await self.blobs.size(key_of(record.id))
             if record is not None and id_file_size is not None:  # this is the right storage
                 if may_claim:
@@ -341,18 +344,23 @@ class StorageIdentity:
         """Make this the right storage; return False if another role was faster.
 
         A storage that *has_photos* is a backup without its id file, so it keeps the recorded id.
-        Any other storage gets a new id, whose file is removed again if the claim fails.
+        Any other storage gets a new id.
         """
-        recorded_id = record.id if record is not None and has_photos else None
-        storage_id = self._new_id if recorded_id is None else recorded_id
+        storage_id = record.id if record is not None and has_photos else self._new_id
         await self._write_id_file(storage_id)
+        self._claimed_id = storage_id
         stored = await self.records.put(self._record(storage_id), instead_of=record)
-        if stored is not None and stored.id == storage_id:
-            log.info("storage.recorded", url=self.url)
-            return True
-        if recorded_id is None:
-            await self.blobs.delete(key_of(storage_id))
-        return False
+        if stored is None or stored.id != storage_id:
+            return False
+        self._claimed_id = None
+        log.info("storage.recorded", url=self.url)
+        return True
+
+    async def _close_claim(self, record: StorageRecord) -> None:
+        """Remove the file of a lost or interrupted claim, which looks like another database's."""
+        if self._claimed_id is not None and self._claimed_id != record.id:
+            await self.blobs.delete(key_of(self._claimed_id))
+        self._claimed_id = None
 
     async def _write_id_file(self, storage_id: str) -> None:
         await self.blobs.write(key_of(storage_id), id_file_content(self.database, self.host))
