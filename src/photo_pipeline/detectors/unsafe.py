@@ -197,7 +197,8 @@ def default_model_failure() -> str | None:
         if wants_marqo():
             _load_marqo()
     except Exception as error:  # noqa: BLE001  # onnxruntime's errors have no common class
-        effect = "gates hold every photo" if open_nsfw_problem() else "Open-NSFW replaces it"
+        unchecked = "gates hold every photo, and photos without a gate are not checked"
+        effect = unchecked if open_nsfw_problem() else "Open-NSFW replaces it"
         return f"the NSFW model is unavailable ({error}), so {effect}"
     return None
 

@@ -64,7 +64,9 @@ FIRST_RETRY_S: Final = 10.0
 MAX_RETRY_S: Final = 600.0
 POLL_INTERVAL_S: Final = 2.0  # to check a missing file
 REHASH_INTERVAL_S: Final = 30.0  # to check a damaged file
-REMEDY: Final = "allow access to the hub, or copy the folder that download-models fills elsewhere"
+REMEDY: Final = (
+    "allow access to the hub, or copy the models: docs/reference/detection.md#models-from-a-folder"
+)
 
 OnChange = Callable[[Collection[HubModel]], None]  # receives the models that are still missing
 
