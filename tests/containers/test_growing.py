@@ -294,6 +294,7 @@ async def test_site_is_upgraded_and_grows(tmp_path: Path) -> None:
         values["YOUR_ADMIN_KEY"] = await go_live(first)
         site = Site(first, Caller(http, f"http://127.0.0.1:{api_port}", values["YOUR_ADMIN_KEY"]))
         await site.assert_serves_only_public_photos()
+        await site.assert_cron_backs_up()
 
         async with run_in_background(site.keep_uploading()):
             await grow(site, second, host)
