@@ -41,7 +41,7 @@ from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.embedded.servers import embedded_servers
 from photo_pipeline.storage.mongo.queries.summaries import MAX_KEPT
 
-CASES: Final = ("rendition", "304", "size", "signed", "gated", "guest", "list", "pages", "library")
+CASES: Final = ("rendition", "304", "size", "signed", "open", "guest", "list", "pages", "library")
 """``list`` repeats one page, and ``pages`` lists more photos than the API keeps summaries of.
 ``pages`` also measures a second API, which gets an owner's token. Both cases also measure APIs that
 are asked for ``public=true`` and for ``view=visitor``. The last two cases add photos to the
@@ -60,7 +60,7 @@ PHOTOS: Final = 24
 LISTED: Final = 50
 PAGED: Final = 2 * MAX_KEPT
 LIBRARY: Final = 100_000
-RENDITION: Final = "1280"
+RENDITION: Final = "1280-watermarked"
 WIDTH: Final = 800
 REQUESTS: Final = 2000  # per turn
 LIST_SHARE: Final = 20  # a list costs about as much as this many pictures
@@ -69,17 +69,12 @@ ROUNDS: Final = 5
 BATCH_SIZE: Final = 1000
 OWNER: Final = "ada"
 PRESETS: Final = """
-["*"]
-watermark.unmarked = "served"
-[default]
-gate = "off"
 [signed]
 serve = "signed"
 [guest]
 serve = "signed"
-watermark = false
-[gated]
-gate = "hold"
+[open]
+gate = "off"
 """
 
 Document = Mapping[str, Any]
@@ -187,7 +182,7 @@ async def process_photos(
     cases: Sequence[str], api: Role, folder: Path, http: aiohttp.ClientSession
 ) -> dict[str, list[Document]]:
     """Upload the photos that *cases* need, and return their status documents by preset."""
-    counts = {preset: PHOTOS for preset in ("signed", "gated", "guest") if preset in cases}
+    counts = {preset: PHOTOS for preset in ("signed", "open", "guest") if preset in cases}
     counts["default"] = LISTED if "list" in cases else PHOTOS
     files = await asyncio.to_thread(photo_files, "S", LISTED, folder)
     return {preset: await processed(api, files[:n], http, preset) for preset, n in counts.items()}

@@ -89,12 +89,6 @@ def _conditions(results: Results) -> str:
     return _paragraph(*sentences)
 
 
-def _with_note(block: str, part: Results) -> str:
-    """Append the remark on outdated results *part*. A new run of that part has none."""
-    note = part["conditions"].get("note")
-    return f"{block}\n\n{_paragraph(note)}" if note else block
-
-
 def delivery_rows(results: Results) -> dict[str, Mapping[str, float]]:
     """Return the cost of each kind of request, by its title."""
     cases, library = results["delivery"]["cases"], results["delivery"]["library"]
@@ -102,7 +96,7 @@ def delivery_rows(results: Results) -> dict[str, Mapping[str, float]]:
         "rendition": "Rendition",
         "library": f"Among {library:,} photos",
         "signed": "Signed URL",
-        "gated": "With a gate",
+        "open": "Without a gate",
         "size": "Stored `w800`",
         "304": "`304` response",
         "list": "List of 50, repeated",
@@ -201,8 +195,7 @@ def _pipeline(results: Results) -> str:
         (title, *(" / ".join(f"{_speedup(s, w, other):.2f}" for w in WAYS) for s in sets.values()))
         for other, title in OTHERS.items()
     )
-    table = _table(("Times as fast as", *(SETS[name] for name in sets)), rows)
-    return _with_note(table, results["pipeline"])
+    return _table(("Times as fast as", *(SETS[name] for name in sets)), rows)
 
 
 def _messages(results: Results) -> str:
@@ -240,7 +233,7 @@ def _models(results: Results) -> str:
         ]
         for models, title in titles.items()
     )
-    return _with_note(_table(("Models", "Photos/s", "CPU, ms", "Latency, ms"), rows), found)
+    return _table(("Models", "Photos/s", "CPU, ms", "Latency, ms"), rows)
 
 
 def _s3(results: Results) -> str:
@@ -266,7 +259,7 @@ def _stages(results: Results) -> str:
         (title, f"{cpu[way]:.0f}", _optional(cpu.get(f"{way}, HDR", 0), 0))
         for way, title in titles.items()
     )
-    table = _with_note(_table(("Stage", "CPU, ms", "HDR photo, ms"), rows), results["stages"])
+    table = _table(("Stage", "CPU, ms", "HDR photo, ms"), rows)
     similarity = min(ways["ours"][0] for ways in found["likeness_to_plain"].values())
     others = _paragraph(
         f"For the same four renditions, plain Pillow takes {cpu['resize: plain Pillow']:.0f} ms. "
@@ -281,7 +274,7 @@ def _start(results: Results) -> str:
         (f"`{role}`", f"{each['ready_s']:.1f}", f"{each['idle_mb']:.0f}")
         for role, each in results["start"]["ours"].items()
     )
-    return _with_note(_table(("Role", "Ready after, s", "Idle memory, MB"), rows), results["start"])
+    return _table(("Role", "Ready after, s", "Idle memory, MB"), rows)
 
 
 def _kinds(results: Results) -> str:
@@ -299,8 +292,7 @@ def _kinds(results: Results) -> str:
     )
     count = results["kinds"]["real_photos"]
     photos = f"{count} photos from cameras" if count else "generated photos"
-    block = f"{_table(heads, rows)}\n\nThis run used {photos}."
-    return _with_note(block, results["kinds"])
+    return f"{_table(heads, rows)}\n\nThis run used {photos}."
 
 
 def _raw_files(results: Results) -> str:
@@ -314,7 +306,7 @@ def _raw_files(results: Results) -> str:
         )
         for megapixels, found in results["raw-files"]["ours"].items()
     )
-    return _with_note(_table(heads, rows), results["raw-files"])
+    return _table(heads, rows)
 
 
 def _listeners(results: Results) -> str:
@@ -398,7 +390,7 @@ def _owners(results: Results) -> str:
             f"{many_ms / few_ms:.2f} ({many_ms:.0f} and {few_ms:.0f} ms)",
         ),
     )
-    return _with_note(_table(("With `PHOTO_OWNER_MAX_QUEUED=10`", "Result"), rows), part)
+    return _table(("With `PHOTO_OWNER_MAX_QUEUED=10`", "Result"), rows)
 
 
 def _scaling(results: Results) -> str:
@@ -411,7 +403,7 @@ def _scaling(results: Results) -> str:
         full = run["busy"]["queue"]
         rows.append((slots, f"{full:.1f}", *(f"{run['busy'][case] / full:.2f}" for case in cases)))
     heads = ("Slots", "Busy with a full queue", *(ARRIVALS[case] for case in cases))
-    return _with_note(_table(heads, rows), results["scaling"])
+    return _table(heads, rows)
 
 
 def _days(results: Results) -> str:
@@ -429,7 +421,7 @@ def _days(results: Results) -> str:
         f"`/labels` finds a rare label among an owner's {label['photos']:,} photos in "
         f"{label['times_list']:.1f} times the CPU time of a new list of 50."
     )
-    return _with_note(f"{table}\n\n{others}", part)
+    return f"{table}\n\n{others}"
 
 
 def _dead_letters(results: Results) -> str:
@@ -446,7 +438,7 @@ def _dead_letters(results: Results) -> str:
         for title, case, other_title, other in cases
     )
     heads = (f"With {part['backlog']} dead letters", "CPU, ms", "Compared with", "Times as much")
-    return _with_note(_table(heads, rows), part)
+    return _table(heads, rows)
 
 
 def _tenfold(results: Results) -> str:
@@ -457,7 +449,7 @@ def _tenfold(results: Results) -> str:
         costs = f"{small_ms:,.0f}", f"{large_ms:,.0f}", f"{large_ms / small_ms:.1f}"
         rows.append((title, small_input, *costs))
     heads = ("Work", "Input", "CPU, ms", "Ten times the input, ms", "Growth")
-    return _with_note(_table(heads, rows), results["tenfold"])
+    return _table(heads, rows)
 
 
 def _headlines(results: Results) -> str:
@@ -478,7 +470,7 @@ def _headlines(results: Results) -> str:
         ("The same without the models", speed("none")),
         (f"Serve a stored picture, among {library:,} photos", f"{served['cpu_ms']:.1f} ms of CPU"),
     )
-    return _with_note(_table(("Task", "Result"), rows, align="---"), results["models"])
+    return _table(("Task", "Result"), rows, align="---")
 
 
 _QUALITY_TITLES: Final = {

@@ -35,7 +35,7 @@ spec:
         protocol: amqp
         queueName: resize
         mode: QueueLength
-        value: "108"
+        value: "39"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -62,7 +62,7 @@ spec:
         protocol: amqp
         queueName: watermark
         mode: QueueLength
-        value: "562"
+        value: "196"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -89,4 +89,4 @@ spec:
         protocol: amqp
         queueName: detect
         mode: QueueLength
-        value: "17"
+        value: "10"

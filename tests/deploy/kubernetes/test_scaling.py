@@ -72,8 +72,8 @@ def test_one_busy_owner_scales_the_slow_stages(tmp_path: Path) -> None:
     for thing in of_kind(PRODUCTION, "ScaledObject"):
         (trigger,) = thing["spec"]["triggers"]
         replicas[thing["metadata"]["name"]] = ceil(int(limit) / int(trigger["metadata"]["value"]))
-    assert replicas["detect"] == 30  # as the manual says
-    assert replicas["resize"] == 5
+    assert replicas["detect"] == 50  # as the manual says
+    assert replicas["resize"] == 13
 
 
 def test_keda_connects_as_the_roles_do() -> None:

@@ -73,14 +73,6 @@ def test_headline_for_serving_is_that_of_the_large_library() -> None:
     assert "among 5,000 photos | 7.5 ms of CPU |" in BLOCKS["headlines"](results)
 
 
-def test_note_on_outdated_results_ends_with_a_new_run() -> None:
-    results = json.loads(RESULTS.read_text())
-    results["models"]["conditions"]["note"] = "Measured long ago."
-    assert BLOCKS["headlines"](results).endswith("|\n\nMeasured long ago.")
-    results["models"]["conditions"] = conditions("")
-    assert BLOCKS["headlines"](results).endswith("|")
-
-
 @pytest.mark.slow
 def test_share_of_the_photos_has_a_gain_map(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(photos, "SOURCES", ("cat-small.jpg",))
