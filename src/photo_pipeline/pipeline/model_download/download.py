@@ -65,7 +65,8 @@ MAX_RETRY_S: Final = 600.0
 POLL_INTERVAL_S: Final = 2.0  # to check a missing file
 REHASH_INTERVAL_S: Final = 30.0  # to check a damaged file
 REMEDY: Final = (
-    "allow access to the hub, or copy the models: docs/reference/detection.md#models-from-a-folder"
+    "allow access to the hub, or run download-models on another machine and copy its models; "
+    "see docs/reference/detection.md#models-from-a-folder"
 )
 
 OnChange = Callable[[Collection[HubModel]], None]  # receives the models that are still missing
