@@ -192,7 +192,11 @@ def test_alert_on_backups_needs_their_component() -> None:
 
 
 @pytest.mark.parametrize(
-    ("folder", "file"), [(PRODUCTION, "alert_cases.yaml"), (SITE, "backup_alert_cases.yaml")]
+    ("folder", "file"),
+    [
+        (PRODUCTION, "alert_cases.yaml"),
+        pytest.param(SITE, "backup_alert_cases.yaml", marks=pytest.mark.long),
+    ],
 )
 def test_alerts_pass_the_tests_of_promtool(tmp_path: Path, folder: str, file: str) -> None:
     rules = named(folder, "PrometheusRule", "photo-pipeline")["spec"]

@@ -15,7 +15,7 @@ PRESETS = """\
 gate = "hold"
 detect = { review = 0.1, block = 0.9 }
 """
-LANGUAGES = ("en-GB", pytest.param("es-MX", marks=pytest.mark.long))
+LANGUAGES = ("en-GB", "es-MX")
 WIDTHS = (320, 390, 640, 1280, 1920)
 """The third is a window of 1280 pixels at a zoom of 200 %."""
 DARK = "dark"
@@ -123,6 +123,7 @@ async def _overflows(page: Page) -> list[str]:
     return found
 
 
+@pytest.mark.long
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("language", LANGUAGES)
 async def test_all_views_are_accessible(

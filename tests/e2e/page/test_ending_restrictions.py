@@ -57,6 +57,7 @@ async def test_replacement_of_a_covered_photo_warns_and_leads_to_review(space, p
         await expect(page.get_by_text("had covered regions, and has lost them")).to_be_visible()
 
 
+@pytest.mark.long
 async def test_actions_for_all_photos_respect_a_ban_and_warn_of_signed_photos(space, page: Page):
     async with Fleet(space) as fleet, http_session() as http:
         api = await fleet.start_api("api,reconcile")  # the photos need no pictures

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 import aio_pika
+import pytest
 from PIL import Image
 
 from photo_pipeline.client import Client
@@ -51,6 +52,7 @@ async def _command(api: RoleProcess, *arguments: str) -> tuple[int, str, str]:
     return await run_command("dead", *arguments, "--url", api.url)
 
 
+@pytest.mark.long
 async def test_dead_letters_are_diagnosed_fixed_and_replayed(
     fleet: Fleet, space: Space, tmp_path: Path
 ) -> None:

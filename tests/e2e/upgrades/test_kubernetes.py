@@ -230,6 +230,7 @@ def test_upgrade_first_stops_every_role_and_command(cluster: Installation) -> No
     assert cluster.get("statefulsets") == servers
 
 
+@pytest.mark.long
 def test_dropped_components_leave_nothing_behind(cluster: Installation) -> None:
     """The cluster lacks the kinds of KEDA and Prometheus at first."""
     _install_today(cluster)
