@@ -97,7 +97,9 @@ async def test_dead_letters_are_copied_and_only_named_ones_removed(
 
     assert await until(all_back)
     assert await dead.queues.remove_dead_messages("first", ids[:12]) == 0
-    assert await dead.bodies(dead.names.dead_queue("first")) == bodies[12:]
+    assert await until(all_back)
+    # RabbitMQ 4.3 requeues in another order. Scans go by id, so the order does not matter.
+    assert sorted(await dead.bodies(dead.names.dead_queue("first"))) == bodies[12:]
     assert await dead.bodies(dead.names.dead_files) == bodies
 
 
