@@ -106,15 +106,21 @@ class JobChecks:
         for document in documents.values():
             reported += _read_counts(document)
         distinct = [_with_distinct_counts(each) for each in candidates]
+        deletions = [job for job in documents if job.action == "delete"]
         for chosen in product(*distinct):
             counts = sum((outcome.counts for outcome in chosen), Counter())
-            if counts == reported and self._respects_quotas(photos, chosen):
+            if counts == reported and self._respects_quotas(photos, chosen, deletions):
                 return chosen
         allowed = [[dict(outcome.counts) for outcome in each] for each in distinct]
         raise AssertionError(f"{list(documents.values())} do not count {allowed} for {photos}")
 
-    def _respects_quotas(self, photos: list[Photo], chosen: Sequence[Outcome]) -> bool:
-        """A restore fails only if the quota is full. It may choose which photos get the room."""
+    def _respects_quotas(
+        self, photos: list[Photo], chosen: Sequence[Outcome], deletions: list[Job]
+    ) -> bool:
+        """A restore fails only if the quota is full. It may choose which photos get the room.
+
+        It reserves the room first, also for a photo that one of the running *deletions* then keeps.
+        """
         for owner in {photo.owner for photo in photos if photo.owner}:
             pairs = zip(photos, chosen, strict=True)
             owned = [(photo, outcome) for photo, outcome in pairs if photo.owner == owner]
@@ -122,6 +128,7 @@ class JobChecks:
             changes = [_change(photo, outcome.photo) for photo, outcome in owned]
             used = self.library.used_by(owner)
             most_used = used + sum(change.was_deleted and change.restored for change in changes)
+            most_used += sum(_is_kept_by(deletions, outcome) for _, outcome in owned)
             if lacked_room and most_used < MAX_PHOTOS:
                 return False
             added = sum(change.was_deleted - change.is_deleted for change in changes)
@@ -166,6 +173,11 @@ class _Change(NamedTuple):
 
 def _change(before: Photo, after: Photo) -> _Change:
     return _Change(before.deleted, after.deleted, after.undeletions > before.undeletions)
+
+
+def _is_kept_by(jobs: list[Job], outcome: Outcome) -> bool:
+    names = {name for _, name in outcome.counts}
+    return any(f"kept by {job.id}" in names for job in jobs)
 
 
 def _count_restores(photo: dict[str, Any], jobs: list[dict[str, Any]]) -> int:
