@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from itertools import product
 from typing import Any, NamedTuple
+from urllib.parse import urlencode
 
 from lifecycle.checks import Checks
 from lifecycle.job_model import Job, Jobs, Outcome, outcomes
@@ -72,9 +73,17 @@ class JobChecks:
 
         # A photo that is restored and deleted, in either order, looks like an untouched one.
         undeletions = photo.undeletions + _count_restores(document, list(documents.values()))
-        return sorted(
-            matching, key=lambda each: (each.photo.undeletions != undeletions, each.photo.takedowns)
-        )
+        # A restore that a deletion has overtaken removes earlier claims, but a failed one does not.
+        deletions = [job for job in documents if job.action == "delete"]
+        alone = [job for job in deletions if self._is_in_trash(photo.id, deleted_by_job=job.id)]
+
+        def unlikeliness(outcome: Outcome) -> tuple[bool, bool, int]:
+            after = outcome.photo
+            parties = after.deletions.parties if after.trashed else set()
+            alone_after = [job for job in deletions if parties == {job.id}]
+            return after.undeletions != undeletions, alone_after != alone, after.takedowns
+
+        return sorted(matching, key=unlikeliness)
 
     def _may_lack_room(self, photo: Photo) -> bool:
         if photo.owner is None:
@@ -87,10 +96,13 @@ class JobChecks:
         """Return what ``Photo.state`` is for the service."""
         if document["status"] != "deleted":
             return "private" if document["private"] else "public"
-        url = f"/photos?restorable=true&id={document['id']}"
-        if not self.service.call(BACK_END, "GET", url)["items"]:
+        if not self._is_in_trash(document["id"]):
             return "destroyed"
         return "private in the trash" if document["private"] else "in the trash"
+
+    def _is_in_trash(self, photo_id: str, **terms: str) -> bool:
+        url = f"/photos?restorable=true&{urlencode({'id': photo_id, **terms})}"
+        return bool(self.service.call(BACK_END, "GET", url)["items"])
 
     def _selection(self, job: Job, document: dict[str, Any]) -> None:
         photos = self.jobs.photos_of(job)
