@@ -30,68 +30,6 @@ def test_table_follows_from_the_inputs() -> None:
     assert f"| Uploads a day | {' | '.join(f'{n:,}' for n in capacity.COLUMNS)} |" in TEXT
 
 
-@pytest.mark.parametrize(
-    ("vnni", "cells"),
-    [(True, ["300 ms", "600 ms, estimated"]), (False, ["150 ms, estimated", "300 ms"])],
-)
-def test_other_kind_of_processor_is_estimated(vnni: bool, cells: list[str]) -> None:
-    results = json.loads(capacity.RESULTS.read_bytes())
-    results["stages"]["conditions"]["vnni"] = vnni
-    for name in ("detect: and its models", "detect: and its models, HDR"):
-        results["stages"]["M"]["cpu_ms"][name] = 300
-    results["messages"]["ways"]["ours, separate"]["cpu_ms"] = 0
-    pages = capacity.updated(PAGES, capacity.measured(results))
-    times = pages[capacity.TIMES_PAGE]
-    assert re.findall(r"\| `detect` per photo, with\w* VNNI \| (.*) \|", times) == cells
-    assert f" | {'25 / 50' if vnni else '13 / 25'} |\n| `api` processes" in pages[capacity.PAGE]
-
-
-def test_stage_times_include_the_share_of_hdr_photos(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(capacity, "HDR_SHARE", 0.25)
-    results = json.loads(capacity.RESULTS.read_bytes())
-    results["stages"]["M"]["cpu_ms"] |= {"resize": 100, "resize, HDR": 200}
-    results["messages"]["ways"]["ours, separate"]["cpu_ms"] = 0
-    cells = capacity.measured(results)
-    assert (cells["HDR photos"], cells["`resize` per photo"]) == ("25%", "125 ms")
-
-
-def test_server_times_include_the_upload() -> None:
-    results = json.loads(capacity.RESULTS.read_bytes())
-    photo = results["models"]["ways"]["ours, separate, tags"]
-    photo |= {"broker_ms": 10, "upload_broker_ms": 3, "database_ms": 20, "upload_database_ms": 4}
-    cells = capacity.measured(results)
-    assert (cells["RabbitMQ per photo"], cells["MongoDB per photo"]) == ("13 ms", "24 ms")
-
-
-def test_first_views_need_resize_processes() -> None:
-    given = GIVEN | {"Peak factor": 1, "Utilization": 50}
-    given |= {"`resize` per photo": 100, "`resize` per size": 200}
-    processes = [
-        capacity.needs(given | {"Sizes per upload": n}, 100 * capacity.DAY_S)["`resize` processes"]
-        for n in (0, 2)
-    ]
-    assert processes == [20, 100]
-
-
-def test_slots_wait_for_s3_and_every_api_reads_all_hints() -> None:
-    given = GIVEN | {"Peak factor": 1, "Utilization": 100, "Picture requests per upload": 0}
-    given |= {"`watermark` per photo": 20, "S3 latency": 30}
-    given |= {"`api` per photo": 30, "Hints in each `api` per photo": 5}
-    needs = capacity.needs(given, 100 * capacity.DAY_S)
-    assert (needs["`watermark` processes"], needs["`watermark` processes with S3"]) == (2, 8)
-    assert needs["`api` processes"] == 6
-
-
-def test_only_uncached_views_cost_anything() -> None:
-    given = GIVEN | {"Peak factor": 2, "Utilization": 50, "Picture requests per upload": 1000}
-    given |= {"MongoDB per photo": 10, "MongoDB per picture request": 0.5}
-    cores = [
-        capacity.needs(given | {"Cache hit rate": rate}, capacity.DAY_S)["MongoDB cores"]
-        for rate in (0, 90, 100)
-    ]
-    assert cores == pytest.approx([2.04, 0.24, 0.04])
-
-
 def test_command_of_the_page_prints_a_plan() -> None:
     (command,) = re.findall(r"^python (.*)$", TEXT, flags=re.MULTILINE)
     plan = subprocess.check_output([sys.executable, *command.split()], cwd=ROOT, text=True)

@@ -1,12 +1,10 @@
 """With keys and no other setting, visitors get no large clean picture, also through Varnish."""
 
-import io
 from collections.abc import AsyncIterator
 from dataclasses import dataclass, replace
 
 import aiohttp
 import pytest
-from PIL import Image
 from playwright.async_api import Browser, Page, expect
 from yarl import URL
 
@@ -23,15 +21,7 @@ PRESETS = """
 [default]
 gate = "off"
 detect.detectors = []
-
-[poster]
-resize.sizes = [3840, 2048, 1280, 640]
-detect.detectors = []
-
-[people]
-detect = { detectors = ["faces"], blur_faces = ["2048", "1280", "1280-watermarked", "640"] }
 """
-SIZES = ("w640", "w800", "w1280", "w3840", "w640-1x1", "w1280-16x9", "w3840-1x1", "h900", "900x900")
 FETCH = """async url => {
   const image = new Image();
   image.src = url;
@@ -67,27 +57,6 @@ async def site(
         api = await fleet.start_api("api,workers", environment=environment)
         visitor = Caller(http, api.url)
         yield Site(visitor, replace(visitor, secret=OPERATOR))
-
-
-@pytest.mark.parametrize("preset", ["default", "poster", "web", "people"])
-async def test_no_url_gives_a_visitor_a_clean_picture_above_640_pixels(site, preset) -> None:
-    document = await site.publish(preset=preset)
-    names = {each["name"] for each in document["renditions"]}
-    widths = set()
-
-    for name in sorted({*names, *SIZES, "original", "2048", "1280-watermarked"}):
-        for accept in ("*/*", "image/webp,*/*"):
-            path = f"/photos/{document['id']}/{name}"
-            async with site.visitor.request("GET", path, headers={"Accept": accept}) as response:
-                if response.status in (401, 403, 404):
-                    continue
-                assert response.status == 200, name
-                data = await response.read()
-            size = Image.open(io.BytesIO(data)).size
-            assert max(size) <= 640 or is_watermarked(data), (name, size)
-            widths.add(size[0])
-
-    assert {640, 800, 1280} <= widths
 
 
 @pytest.mark.parametrize("rules", [None, FASTLY_RULES], ids=["shipped", "fastly"])

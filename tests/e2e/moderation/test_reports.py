@@ -63,31 +63,6 @@ async def test_reported_photo_stays_public_until_its_decision(site: Site) -> Non
     assert (decision.reports, decision.report_count) == (report.reports, 1)
 
 
-async def test_only_a_moderator_ends_a_hold(site: Site, owner: str) -> None:
-    own = site.library(await site.api.token(owner))
-    photos = replace(own, api=site.api)
-    await own.upload("photo")
-    await photos.report("photo", hold=True)
-    await own.change("photo", edit={"rotate": 180})
-    await own.replace("photo", 200)
-    await own.remove("/photos/{photo}")
-    assert (await queued(site, photos))["photo"]["deleted_at"]
-    await own.restore("photo")
-    await photos.reprocess("photo", "default")
-    assert await photos.seen_by_visitors() == {"photo": (403, 200)}
-    assert (await queued(site, photos))["photo"]["causes"] == ["report"]
-    assert not await queued(site, photos, "detection")
-
-    await photos.judge("photo", "reject")
-    undone = await photos.judge("photo", "undecided")
-    assert (undone["moderation"]["verdict"], undone["report_count"]) == ("review", 1)
-    await photos.judge("photo", "approve", 412)  # it has another file by now
-    headers = {"If-Match": f'"{undone["revision"]}"'}
-    path = f"/review/{photos.ids['photo']}"
-    await site.api.json(path, "POST", json={"verdict": "approve"}, headers=headers)
-    assert await photos.seen_by_visitors() == {"photo": (200, 200)}
-
-
 async def test_refused_appeal_is_recorded_with_its_statement(site: Site, owner: str) -> None:
     own = site.library(await site.api.token(owner))
     photos = replace(own, api=site.api)

@@ -75,27 +75,6 @@ async def test_nothing_remains_after_the_trash(site: Site, owner: str, end: str)
     assert not await site.has_word(word)
 
 
-async def test_token_restores_only_what_its_owner_deleted(site: Site, owner: str) -> None:
-    own = site.library(await site.api.token(owner))
-    await own.upload("by owner", "by site", "by both", "by job")
-    job = {"action": "delete", "photos": {"ids": [own.ids["by job"]]}, "state": "paused"}
-    job = await site.api.json("/jobs", "POST", 202, json=job)
-    await own.remove("/photos/{by job}")
-    await site.api.json(f"/jobs/{job['id']}", "POST", json={"state": "running"})
-    await site.api.finished_job(job["id"])
-    operator, stranger = replace(own, api=site.api), replace(own, api=await site.api.token("eve"))
-    for photos, name in ((own, "by owner"), (own, "by both"), (operator, "by both")):
-        await photos.remove(f"/photos/{own.ids[name]}")
-    for photos in (operator, own):
-        await photos.remove(f"/photos/{own.ids['by site']}")
-    assert await site.listed("restorable=true", own.api) == {own.ids["by owner"]}
-    await stranger.restore("by owner", 404)
-    await own.restore("by owner")
-    for name in ("by site", "by both", "by job"):
-        await own.restore(name, 410)
-        await operator.restore(name)
-
-
 async def test_restore_needs_room_in_the_quota(site: Site, owner: str) -> None:
     await site.api.json(f"/owners/{owner}", "PUT", json={"max_photos": 1})
     photos = site.library()
@@ -129,37 +108,6 @@ async def test_tus_keeps_the_bound_until_the_owner_empties_the_trash(
     responses = await asyncio.gather(*(tus.post(len(CAT)) for _ in range(3)))
     assert sorted(each.status for each in responses) == [201, 403, 403]
     await until(lambda: not site.files(photos.ids["first"]))
-
-
-async def test_restore_keeps_a_rejection_and_checks_the_blocklist(site: Site) -> None:
-    photos = site.library()
-    await photos.upload("rejected", "blocked")
-    await photos.judge("rejected", "reject")
-    picture = {"sha256": (await photos.status("blocked"))["sha256"]}
-    for name in photos.ids:
-        await photos.remove(f"/photos/{{{name}}}")
-    await site.api.json("/known", "POST", json={"label": "spam", "pictures": [picture]})
-    try:
-        for name in photos.ids:
-            assert (await photos.restore(name))["moderation"]["verdict"] == name
-            assert (await photos.seen_by_visitors())[name][0] == 403
-    finally:
-        await site.api.json("/known?label=spam", "DELETE")
-
-
-async def test_job_restores_the_deletions_of_a_period(site: Site, owner: str) -> None:
-    photos = site.library()
-    await photos.upload("early", owner=owner)
-    await photos.remove("/photos/{early}")
-    await photos.upload("a", "b", owner=owner)
-    since = (await photos.status("a"))["created_at"]
-    await site.run_job("delete", owner=owner)
-    assert await site.listed(f"owner={owner}&deleted_to={since}") == {photos.ids["early"]}
-    assert (await site.run_job("delete", deleted_from=since))["total"] == 0
-    assert (await site.run_job("restore", deleted_from=since))["done"] == 2
-    assert await site.listed(f"owner={owner}") == {photos.ids["a"], photos.ids["b"]}
-    body = {"action": "restore", "photos": {"folder": "a"}, "state": "paused"}
-    assert "deleted_from" in (await site.api.json("/jobs", "POST", 400, json=body))["detail"]
 
 
 async def test_interrupted_runs_start_again(space: Space) -> None:

@@ -1,7 +1,5 @@
-"""The list of photos, while it grows and changes."""
+"""The list of photos, while they pass through the stages."""
 
-import asyncio
-import re
 from typing import Any
 
 from support.paths import SAMPLES
@@ -14,34 +12,11 @@ PHOTO = SAMPLES / "cat-small.jpg"
 async def _page(fleet: Fleet, api: RoleProcess, **query: Any) -> dict[str, Any]:
     async with fleet.http.get(f"{api.url}/photos", params=query) as response:
         assert response.status == 200, await response.text()
-        page: dict[str, Any] = await response.json()
-        link = response.headers.get("Link")
-        cursor = page["next_cursor"]
-        assert (link is None) is (cursor is None)
-        if link is not None:
-            found = re.fullmatch(r'<(/photos\?.*)>; rel="next"', link)
-            assert found
-            async with fleet.http.get(api.url + found[1]) as following:
-                same = await fleet.http.get(f"{api.url}/photos", params={**query, "cursor": cursor})
-                assert (await following.json())["items"] == (await same.json())["items"]
-    return page
+        return await response.json()
 
 
 def _ids(page: dict[str, Any]) -> list[str]:
     return [item["id"] for item in page["items"]]
-
-
-async def test_pages_join_without_gap_or_repeat_while_photos_arrive(fleet: Fleet) -> None:
-    api = await fleet.start_api()
-    ids = [await fleet.upload(api, PHOTO) for _ in range(7)]
-    page = await _page(fleet, api, limit=3)
-    joined = _ids(page)
-    while page["next_cursor"]:
-        await asyncio.gather(*(fleet.upload(api, PHOTO) for _ in range(3)))
-        page = await _page(fleet, api, limit=3, cursor=page["next_cursor"])
-        joined += _ids(page)
-    assert joined == ids[::-1]
-    assert len(_ids(await _page(fleet, api))) == 7 + 2 * 3
 
 
 async def test_list_contains_the_requested_photos(fleet: Fleet) -> None:

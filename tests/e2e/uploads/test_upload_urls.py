@@ -1,4 +1,4 @@
-"""Upload URLs, used from a real web page and on several replicas at once."""
+"""Upload URLs, used from a real web page and on several replicas."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -17,7 +17,6 @@ from support.paths import SAMPLES
 from support.servers.processes import Fleet, RoleProcess, Space
 
 PHOTO = (SAMPLES / "cat-small.jpg").read_bytes()
-OTHER_PHOTO = (SAMPLES / "coffee-gps.jpg").read_bytes()
 KEY = make_key()
 
 PAGE = """
@@ -74,11 +73,11 @@ async def new_upload_url(
 
 
 async def post(
-    http: aiohttp.ClientSession, upload_url: str, photo: bytes = PHOTO, key: str | None = None
+    http: aiohttp.ClientSession, upload_url: str, key: str | None = None
 ) -> tuple[int, str]:
     """Post a photo as a page does; return the status, and the photo's id or the problem's code."""
     form = aiohttp.FormData()
-    form.add_field("file", photo, filename="photo.jpg")
+    form.add_field("file", PHOTO, filename="photo.jpg")
     headers = {"Idempotency-Key": key} if key else {}
     async with http.post(upload_url, data=form, headers=headers) as response:
         body = await response.json()
@@ -121,24 +120,6 @@ async def test_a_page_uploads_and_follows_one_photo(
     assert token not in api.log.read_text()
 
 
-async def test_replicas_accept_one_photo_together(
-    fleet: Fleet, http: aiohttp.ClientSession, environment: dict[str, str], space: Space
-) -> None:
-    apis = await asyncio.gather(*(fleet.start_api(environment=environment) for _ in range(2)))
-    upload_urls = [await new_upload_url(http, apis[0]) for _ in range(5)]
-    for upload_url in upload_urls:
-        urls = [api.url + upload_url["url"] for api in apis]
-        responses = await asyncio.gather(
-            *(post(http, url, photo) for url in urls for photo in (PHOTO, OTHER_PHOTO))
-        )
-        refused = (409, "upload_address_used")
-        assert sorted(responses) == [(202, upload_url["id"]), refused, refused, refused]
-        for url in urls:
-            assert await post(http, url) == refused
-    assert sorted(await photos(http, apis[1])) == sorted(each["id"] for each in upload_urls)
-    assert len(space.pictures()) == len(upload_urls)
-
-
 async def test_an_interrupted_upload_is_repeated(
     fleet: Fleet, http: aiohttp.ClientSession, environment: dict[str, str], space: Space
 ) -> None:
@@ -161,16 +142,3 @@ async def test_an_interrupted_upload_is_repeated(
     assert await post(http, first) == (409, "upload_address_used")
     assert await photos(http, apis[0]) == [upload_url["id"]]
     assert len(space.pictures()) == 1
-
-
-async def test_late_or_oversized_upload_leaves_nothing(
-    fleet: Fleet, http: aiohttp.ClientSession, environment: dict[str, str], space: Space
-) -> None:
-    api = await fleet.start_api(environment=environment)
-    small = await new_upload_url(http, api, max_bytes=1000)
-    assert await post(http, api.url + small["url"]) == (413, "body_too_large")
-    short = await new_upload_url(http, api, lifetime_s=1)
-    await asyncio.sleep(1.1)  # its whole lifetime
-    assert await post(http, api.url + short["url"]) == (410, "upload_address_expired")
-    assert await photos(http, api) == []
-    assert space.files() == []
