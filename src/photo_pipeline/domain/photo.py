@@ -435,6 +435,10 @@ class Photo(OriginalFile):
     """Counts the changes of claims that have no revision, so that concurrent changes conflict."""
     taken_down_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
     """The time of the latest change with ``PurgeCause.TAKEDOWN``."""
+    was_moved: bool = Field(default=False, exclude_if=lambda moved: not moved)
+    """The photo has left the folder of its upload. Stored photos may lack this."""
+    was_restricted: bool = Field(default=False, exclude_if=lambda restricted: not restricted)
+    """The photo has got another preset that is stricter. Stored photos may lack this."""
 
     # Moderation and reports
     moderation: Moderation | None = None

@@ -388,6 +388,8 @@ def photo_requeued(
     begins_to_hold = verdicts.begins_to_hold(photo.moderation, moderation)
     is_takedown = is_stricter or widens_access or begins_to_hold
     slots = reused_slots | repeated_slots
+    is_restricted = is_stricter and preset.name != photo.preset.name
+    restriction = {"was_restricted": True} if is_restricted else {}
     return Change(
         photo_status=PhotoStatus.QUEUED,
         sets={
@@ -398,6 +400,7 @@ def photo_requeued(
             "error": None,
             "moderation": dump_moderation(moderation),
             **search_terms,
+            **restriction,
             **_position(from_stage, StageStatus.PENDING, at),
         },
         increments={"run": 1},
@@ -520,6 +523,8 @@ def photo_edited(
     texts must pass the checks of the photo's preset, and of its *current_preset*.
     """
     sets = _edited_fields(photo, edits) | _edited_layers(photo, edits).stored
+    if edits.get("folder", photo.folder) != photo.folder:
+        sets["was_moved"] = True
     return _edited(photo, sets, current_preset, by=by, at=at)
 
 
