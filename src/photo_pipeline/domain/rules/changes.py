@@ -110,7 +110,7 @@ class Change:
     @property
     def may_need_record(self) -> bool:
         """Whether the photo may need a new recovery record after this change."""
-        return self.purge is PurgeCause.TAKEDOWN or self.silent
+        return self.purge is PurgeCause.TAKEDOWN or self.silent or "hidden_by" in self.sets
 
     def all_sets(self, photo: Photo | None) -> dict[str, Any]:
         """Return every field that the update sets.
