@@ -91,14 +91,15 @@ long-rabbitmq := tests/chaos/test_outages.py::test_the_broker_is_killed_under_50
 # RabbitMQ. For thousands of short tests, that takes much less CPU time than pytest-xdist.
 IN_PARTS := --no-print-directory --jobs=$(TEST_PROCESSES) --keep-going --output-sync=target
 SHOW_PROGRESS := $(BIN)/python .ci/show-progress 20
-API_AND_CLIENTS := tests/unit/api tests/unit/client tests/unit/cli tests/unit/site tests/unit/backup
-part-unit := tests/unit $(addprefix --ignore=,$(API_AND_CLIENTS))
+API_AND_JOBS := $(addprefix tests/unit/,api client cli site backup reconcile migrations)
+part-unit := tests/unit $(addprefix --ignore=,$(API_AND_JOBS))
 part-servers := tests/smoke tests/integration/stores tests/released
 part-photos := tests/unit/api/photos tests/unit/api/moderation
-part-api := $(API_AND_CLIENTS) $(addprefix --ignore=,$(part-photos))
+part-api := $(API_AND_JOBS) $(addprefix --ignore=,$(part-photos))
 part-chosen = $(SIDE_BY_SIDE) $(T)
 
-quick-and-smoke: $(if $(T),part-chosen,part-unit part-api part-servers part-photos)
+# The longest part begins first, so that no part runs alone at the end.
+quick-and-smoke: $(if $(T),part-chosen,part-api part-unit part-servers part-photos)
 
 # No process of these tests may download a further model.
 part-%: $(NODE_TOOLS) small-models byte-code

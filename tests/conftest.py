@@ -94,9 +94,18 @@ def suite_of(item: pytest.Item) -> str:
         return "smoke"
     if item.path.parent == STORES and item.get_closest_marker("smoke"):
         return "smoke"
-    if folder in WITHOUT_BROKER and not item.get_closest_marker("slow"):
+    if folder in WITHOUT_BROKER and not is_slow(item):
         return "quick"
     return "system"
+
+
+def is_slow(item: pytest.Item) -> bool:
+    if item.get_closest_marker("slow"):
+        return True
+    if item.get_closest_marker("slow_variants") and hasattr(item, "callspec"):
+        is_first_case = not any(item.callspec.indices.values())
+        return not is_first_case
+    return False
 
 
 @pytest.fixture(scope="session", autouse=True)

@@ -93,6 +93,7 @@ def test_references_resolve_and_components_are_used(document: dict[str, Any]) ->
         assert {f"#/components/{kind}/{name}" for name in parts} <= references
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("subscribers", [(), ("notify",)])
 def test_leaves_out_subscribers_that_are_not_installed(subscribers: tuple[str, ...]) -> None:
     document = _document(subscribers=subscribers)

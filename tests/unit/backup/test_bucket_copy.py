@@ -28,6 +28,8 @@ from support.backed_up_site import (
     keys_of,
 )
 
+pytestmark = pytest.mark.slow_variants
+
 RECORD = "takedowns/bans/0a.1700000000000.banned.json"
 
 
@@ -74,6 +76,7 @@ async def test_copy_keeps_what_is_lost_but_not_what_is_erased(site: Site, capsys
     site.repository.forget.assert_awaited_once()
 
 
+@pytest.mark.slow
 async def test_lost_rendition_is_only_a_warning(site: Site, capsys) -> None:
     photo = await site.upload()
     await site.back_up()
@@ -100,6 +103,7 @@ async def test_file_that_replaces_a_listed_one_is_fetched(site: Site) -> None:
     assert site.newest == site.bucket.content
 
 
+@pytest.mark.slow
 async def test_volume_of_the_image_is_the_default_folder(site: Site) -> None:
     copy_folder.BUCKET_COPY_VOLUME.mkdir(parents=True)
     await site.upload()
@@ -120,6 +124,7 @@ async def test_unusable_default_folder_does_not_stop_the_dump(site: Site, tmp_pa
     assert f"cannot create {site.copy.parent}" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 async def test_without_room_only_the_database_is_saved(site: Site, monkeypatch, capsys) -> None:
     photos = [await site.upload() for _ in range(3)]
     await site.back_up()
@@ -150,6 +155,7 @@ async def test_without_room_only_the_database_is_saved(site: Site, monkeypatch, 
     assert not site.kept
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("code", ["InvalidObjectState", "AccessDenied"])
 async def test_unreadable_objects_stop_nothing_else(site: Site, capsys, code: str) -> None:
     erased = await site.upload()
@@ -169,6 +175,7 @@ async def test_unreadable_objects_stop_nothing_else(site: Site, capsys, code: st
     assert await site.back_up() == 0
 
 
+@pytest.mark.slow
 async def test_outage_during_the_copy_names_no_photo(site: Site, capsys) -> None:
     photo = await site.upload()
 
@@ -251,6 +258,7 @@ async def test_copy_of_another_site_stays(site: Site) -> None:
     assert other.exists()
 
 
+@pytest.mark.slow
 async def test_site_that_copies_its_bucket_itself_downloads_no_photo(site: Site) -> None:
     site.repository.environment["BACKUP_PHOTOS"] = "elsewhere"
     photo = await site.upload()
@@ -291,6 +299,7 @@ async def test_unsuitable_folder_is_refused(site, tmp_path, monkeypatch, value, 
     assert copy_folder.CopySetting.read(without_bucket, site.repository).folder is None
 
 
+@pytest.mark.slow
 async def test_empty_bucket_gets_only_what_the_database_needs(site: Site) -> None:
     kept, trashed, erased = [await site.upload() for _ in range(3)]
     site.bucket.put(RECORD, b"{}")
@@ -339,6 +348,7 @@ async def test_records_of_another_server_do_not_return(site: Site) -> None:
     assert RECORD not in site.bucket.content
 
 
+@pytest.mark.slow
 async def test_restore_downloads_only_what_the_bucket_lacks(site, tmp_path, monkeypatch) -> None:
     photo, _ = await site.upload(), await site.upload()
     await site.back_up()
@@ -373,6 +383,7 @@ async def test_superseded_server_makes_no_snapshot_that_is_latest(site, own, mak
     assert await site.warning() is None
 
 
+@pytest.mark.slow
 async def test_later_server_warns_of_the_earlier_one_until_it_takes_over(site: Site) -> None:
     await Generations(site.blobs, site.database).begin(Generation(1, "a"))
     site.repository.add({}, f"storage={site.storage_id}", "generation=1-a", days=-3)

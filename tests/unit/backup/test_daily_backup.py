@@ -31,6 +31,7 @@ def test_next_backup_is_in_the_future(now: str, due: str) -> None:
     assert found == datetime.fromisoformat(due).replace(tzinfo=UTC)
 
 
+@pytest.mark.slow
 async def test_schedule_outlives_a_failed_backup(tmp_path: Path, monkeypatch, capfd) -> None:
     waiting: asyncio.Queue[asyncio.Event] = asyncio.Queue()
 

@@ -20,6 +20,8 @@ from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.mongo.installation import original_checks
 from support.backed_up_site import Site, backed_up_site  # noqa: F401
 
+pytestmark = pytest.mark.slow_variants
+
 BOTH = pytest.mark.parametrize("site", ["folder", "bucket"], indirect=True)
 IN_FOLDER = pytest.mark.parametrize("site", ["folder"], indirect=True)
 FAULTS = {
@@ -94,6 +96,7 @@ async def test_each_original_keeps_its_own_snapshot(site: Site) -> None:
     ]
 
 
+@pytest.mark.slow
 @IN_FOLDER
 async def test_snapshots_are_searched_once_unless_the_result_is_gone(site: Site) -> None:
     photo = await site.upload()
@@ -181,6 +184,7 @@ async def test_upload_after_the_listing_is_no_loss(site: Site, monkeypatch) -> N
     assert await site.back_up() == 0
 
 
+@pytest.mark.slow
 @BOTH
 async def test_only_new_originals_are_read(site: Site, monkeypatch) -> None:
     read = []

@@ -27,6 +27,8 @@ from photo_pipeline.client.files import open_file
 from support.api import PHOTO, api_over
 from support.pipeline import World
 
+pytestmark = pytest.mark.slow_variants
+
 
 @pytest.fixture
 async def client(aiohttp_server, new_client) -> Client:

@@ -320,6 +320,7 @@ def is_served_in_the_end(moderation, events):
     return is_served(detection(run(moderation), CLEAN))
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("facts", [{}, RULE_UNCHECKED], ids=["no score", "rule unchecked"])
 @pytest.mark.parametrize("column", ["pending", "review", "blocked"])
 def test_check_that_could_not_run_changes_no_later_outcome(column, facts):

@@ -26,7 +26,7 @@ from support.pictures import gaussian_noise, save
 from support.waiting import until
 from support.watermarked_site import STAGES, WatermarkedSite, grey_photo, watermarked_site
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 # Noise makes the logo so long that photos store only its hash.
 LOGO = b64encode(save(gaussian_noise((60, 30), 60).convert("RGBA"))).decode()

@@ -267,6 +267,7 @@ def test_clean_keeps_the_photos(clone: Path) -> None:
     assert (clone / "data/photos").is_dir()
 
 
+@pytest.mark.slow_variants
 @pytest.mark.usefixtures("real_python")
 @pytest.mark.parametrize(
     ("name", "text", "encoding"),

@@ -39,6 +39,8 @@ from support.paths import ROOT
 from support.pipeline import World, make_photo
 from support.servers.shared_database import separate_database
 
+pytestmark = pytest.mark.slow_variants
+
 NOTIFY = "processed_images.notify"
 
 
@@ -148,6 +150,7 @@ def test_manual_has_the_fingerprint_of_damaged_uploads() -> None:
     assert f"dead discard --fingerprint {cause}\n" in page
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("damaged", "done", "age_min", "warns"),
     [(21, 83, 1, True), (20, 0, 1, False), (21, 84, 1, False), (21, 0, 61, False)],

@@ -140,6 +140,7 @@ async def test_nothing_is_deleted_with_the_wrong_database() -> None:
     assert len(blobs.data) == 5
 
 
+@pytest.mark.slow
 async def test_sweep_task_handles_one_shard_per_call() -> None:
     photos, blobs = RealPhotos(), FakeBlobs()
     await photos.insert(make_photo().model_copy(update={"id": _id_of(AGE_UNKNOWN * 3)}))

@@ -32,6 +32,8 @@ from support.servers.shared_database import separate_database
 from support.stored_photos import finished_photo, small_photo
 from support.waiting import until_next_millisecond
 
+pytestmark = pytest.mark.slow_variants
+
 
 @dataclass(frozen=True)
 class Site:

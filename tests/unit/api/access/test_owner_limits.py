@@ -83,6 +83,7 @@ async def uploads(caller: Caller, count: int, **fields: str) -> list[int]:
     return [(await caller.upload(PHOTO, **fields))[0] for _ in range(count)]
 
 
+@pytest.mark.slow
 async def test_daily_limit_leaves_the_rest_of_the_keys_day_to_others(site: Site) -> None:
     await site.limit(2)
     for _ in range(2):
@@ -176,6 +177,7 @@ async def test_edit_removes_the_stored_sizes(site: Site, body: dict[str, Any]) -
     assert not any(map(is_size, site.world.blobs.data))
 
 
+@pytest.mark.slow
 async def test_streams_are_limited_for_each_owner(site: Site) -> None:
     async with AsyncExitStack() as stack:
         for caller in [site.ada, site.back_end] * FEEDS.running + [site.grace, site.back_end]:
@@ -230,6 +232,7 @@ def test_limits_name_endpoints_for_owners() -> None:
     assert LIMITS.keys() <= {each.call for each in all_endpoints() if each.access.for_owners}
 
 
+@pytest.mark.slow
 async def test_further_session_ends_the_oldest_of_the_token(site: Site) -> None:
     oldest, second = await site.ada.session(), await site.ada.session()
     for _ in range(MAX_SESSIONS_PER_TOKEN - 1):

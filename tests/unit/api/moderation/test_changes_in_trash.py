@@ -66,6 +66,7 @@ async def test_restriction_is_recorded_after_the_deletion(site: FakeSite, restri
     assert photo.owed_since is None
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("restriction", RESTRICTIONS)
 async def test_restriction_can_be_repeated_and_leaves_the_deletion_replayable(
     site: FakeSite, restriction: str

@@ -9,7 +9,7 @@ from photo_pipeline.domain.values.pictures.edit import PhotoEdit
 from photo_pipeline.storage.operations import reporting
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 
 CHANGING = ("revision", "updated_at", "timeline")
@@ -195,6 +195,7 @@ async def test_file_that_was_not_seen_is_not_preserved(site: FakeSite, verdict) 
     assert "preserve_until" not in document
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("verdict", ["approve", "dismiss"])
 @pytest.mark.parametrize("hold", [False, True])
 async def test_reports_cannot_fill_the_status_document(

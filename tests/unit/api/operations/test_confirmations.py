@@ -21,7 +21,7 @@ from support.fakes.keyed_api import (  # noqa: F401
     photo_of_ada,
 )
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 ID = "01a20000-0000-7000-8000-000000000000"
 

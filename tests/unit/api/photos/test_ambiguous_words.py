@@ -11,7 +11,7 @@ from photo_pipeline.domain.values.search.words import MAX_WORD_LENGTH
 from support.api import Client
 from support.pipeline import World, make_photo
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 
 AMBIGUOUS = ("-4k", "-35mm", "-3d", "-1970s", "-2019-07")
@@ -31,6 +31,7 @@ async def _json(client: Client, method: str, path: str, status: int = 200, **mor
         return await response.json()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("word", AMBIGUOUS)
 async def test_list_searches_for_the_word_and_names_it(client: Client, word: str) -> None:
     page = await _json(client, "GET", "/photos", params={"q": f"regatta {word}"})

@@ -30,6 +30,8 @@ from support.pipeline import World, make_photo
 from support.renditions import slot_with
 from support.vectors import detection, vector
 
+pytestmark = pytest.mark.slow_variants
+
 HIDDEN: dict[str, dict[str, Any]] = {
     **{
         verdict: {"moderation": Moderation(gate=Gate.HOLD, verdict=verdict)}
@@ -110,6 +112,7 @@ async def test_about_lists_matches_best_first_with_score_and_total(library: Libr
     assert all("score" not in item for item in (await library.get("/photos"))["items"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("max_among", [1, 100], ids=["many tagged", "few tagged"])
 async def test_name_of_a_tag_also_finds_tagged_photos_once_and_in_order(
     library: Library, monkeypatch: pytest.MonkeyPatch, max_among: int
@@ -272,6 +275,7 @@ def short_rounds(monkeypatch):
     monkeypatch.setattr(best_matches, "HITS_PER_ROUND", (4,))
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("short_rounds")
 async def test_owner_with_many_photos_finds_all_below_many_better_hits(library):
     others = [await library.add(1, owner="bob") for _ in range(15)]

@@ -18,7 +18,7 @@ from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller
 from support.pipeline import STAGES
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 
 OWNER = {"owner": "ada"}
@@ -183,6 +183,7 @@ async def test_undo_of_a_repetition_names_the_first_job(site, switch) -> None:
     assert not await site.is_served()
 
 
+@pytest.mark.slow
 async def test_daily_repetition_stays_small_and_can_be_undone(site, switch) -> None:
     first = await switch.by_job()
     revision = (await site.json("GET", "/photos/{}"))["revision"]

@@ -7,7 +7,7 @@ from photo_pipeline.domain.values.pictures.edit import MAX_COVERED_REGIONS
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pictures import save
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 COVER = "/photos/{}/cover"
 REGION = [0.5, 0.25, 0.25, 0.125]

@@ -17,7 +17,7 @@ from photo_pipeline.domain.rules import changes
 from support.api import Client, api_over
 from support.pipeline import World, make_photo
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow]
 
 
 TIMES = [

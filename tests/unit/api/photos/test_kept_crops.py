@@ -16,6 +16,8 @@ from support.pictures import save
 from support.pipeline import make_photo
 from support.text_site import TextSite, all_stages_in_one_process, jpeg, text_site  # noqa: F401
 
+pytestmark = pytest.mark.slow_variants
+
 TURNS = [
     {"flip": flip, "rotate": rotate} for flip, rotate in product((False, True), (0, 90, 180, 270))
 ]

@@ -15,6 +15,7 @@ def logo(width, height):
     return b64encode(save(Image.new("1", (width, height)), "PNG")).decode()
 
 
+@pytest.mark.slow
 def test_largest_logo_is_accepted_and_can_be_drawn():
     assert OwnerBody(logo=logo(2048, 2048)).logo
     assert read_logo(logo(2048, 2048))

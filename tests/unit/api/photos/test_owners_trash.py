@@ -20,7 +20,7 @@ from support.api import PHOTO, api_over
 from support.owners import Caller
 from support.pipeline import World
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 SIZE = len(PHOTO)
 TOMORROW = (utc_now() + timedelta(days=1)).isoformat()

@@ -10,6 +10,8 @@ from photo_pipeline.runtime.http.validation import MAX_VALUES
 from support.api import Client
 from support.pipeline import World, make_photo
 
+pytestmark = pytest.mark.slow_variants
+
 TOO_MANY = list(map(str, range(MAX_EXACT_VALUES + 1)))
 
 
@@ -30,6 +32,7 @@ async def test_unusable_terms_are_refused(client: Client, terms: Any, reason: st
             assert reason in (await response.json())["detail"]
 
 
+@pytest.mark.slow
 @pytest.mark.mongodb
 @pytest.mark.parametrize("term", ["metadata.order", "batch"])
 async def test_term_takes_as_many_values_as_ids(client: Client, world: World, term: str) -> None:

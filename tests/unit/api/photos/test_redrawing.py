@@ -21,7 +21,7 @@ from support.text_site import (  # noqa: F401
     text_site,
 )
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 PATHS = pytest.mark.parametrize("path", ["/photos/{}", "/photos/{}/upload"])
 

@@ -14,7 +14,7 @@ from photo_pipeline.storage.photos import mark_deleted
 from photo_pipeline.storage.recovery_record_files import list_recovery_records, with_details
 from support.fakes.site import WITHOUT_TRASH, FakeSite, fake_site  # noqa: F401
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 
 OWNER = {"owner": "ada"}

@@ -22,7 +22,7 @@ from photo_pipeline.storage.mongo.access import credentials
 from support import restricted_site
 from support.watermarked_site import WatermarkedSite, grey_photo, watermarked_site
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 RESIZE = {"sizes": [64], "delivery": True}
 PRESETS = {

@@ -278,6 +278,7 @@ def documents() -> int:
     return sum(type(each) in (Photo, Frame, _CachedSummary) for each in gc.get_objects())
 
 
+@pytest.mark.slow
 @pytest.mark.mongodb
 async def test_waiting_listeners_keep_no_document(site: Site) -> None:
     gc.collect()

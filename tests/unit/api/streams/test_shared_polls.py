@@ -64,6 +64,7 @@ async def close_code(socket: aiohttp.ClientWebSocketResponse) -> int:
     return int(message.data)
 
 
+@pytest.mark.slow
 async def test_idle_listeners_cost_one_query_for_each_poll(
     world, server, operator, monkeypatch
 ) -> None:

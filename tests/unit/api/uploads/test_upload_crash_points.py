@@ -104,6 +104,7 @@ async def _effects(key: str | None) -> int:
     return service.world.injector.count
 
 
+@pytest.mark.slow_variants
 @AFTER
 async def test_repeats_make_one_photo_wherever_the_process_died(after: bool) -> None:
     effects = await _effects("k")

@@ -63,6 +63,7 @@ async def hold(site: ScoredSite, *flags: Flag, preset: str = "default") -> None:
     await site.world.photos.become(photo)
 
 
+@pytest.mark.slow
 async def test_counts_the_current_decisions_of_each_check(
     site: ScoredSite, capsys: Capture
 ) -> None:
@@ -91,6 +92,7 @@ async def test_counts_the_current_decisions_of_each_check(
     assert list(found[0]) == ["preset", "check", "rejected", "approved", "waiting", "thresholds"]
 
 
+@pytest.mark.slow
 async def test_new_uploads_get_what_a_step_predicts(site: ScoredSite, capsys: Capture) -> None:
     decisions = [("approved", 0.799), ("rejected", 0.8), ("approved", 0.96)]
     for verdict, score in decisions:

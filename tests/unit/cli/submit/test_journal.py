@@ -190,6 +190,7 @@ async def test_a_journal_that_cannot_be_used_is_refused_unchanged(tmp_path: Path
     assert other.read_bytes() == b"abc"
 
 
+@pytest.mark.slow
 async def test_nothing_more_is_uploaded_when_the_journal_is_full(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -32,6 +32,8 @@ from support.owners import KEYS, OPERATOR
 from support.pipeline import STAGES, Tiny, World
 from support.waiting import until
 
+pytestmark = pytest.mark.slow_variants
+
 DAMAGED = b"damaged"  # the first stage fails for a file that ends like this
 SHOOT = {"owner": "ada", "folder": "Smith"}
 

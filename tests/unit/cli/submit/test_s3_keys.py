@@ -15,6 +15,8 @@ from photo_pipeline.cli.submit.command import submit
 from photo_pipeline.errors import BlobUnavailableError
 from support.fake_service import Fake, serving
 
+pytestmark = pytest.mark.slow_variants
+
 PAGE = 3
 
 

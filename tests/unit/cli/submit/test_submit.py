@@ -115,6 +115,7 @@ async def test_the_upload_has_file_name_and_preset(tmp_path: Path) -> None:
     assert [each["preset"] for each in fake.fields.values()] == ["web"]
 
 
+@pytest.mark.slow
 async def test_a_large_file_is_not_read_into_memory(tmp_path: Path) -> None:
     file = tmp_path / "large.tif"
     with file.open("wb") as handle:

@@ -25,6 +25,8 @@ from support.api import PHOTO, api_over
 from support.fakes.stores import FakeSessions
 from support.pipeline import STAGES, Tiny, World
 
+pytestmark = pytest.mark.slow_variants
+
 SCOPES = {"all": [*Scope], "read": [Scope.UPLOAD, Scope.READ], "upload": [Scope.UPLOAD]}
 KEYS = {name: make_key() for name in SCOPES}
 XMP = """<x:xmpmeta xmlns:x="adobe:ns:meta/">

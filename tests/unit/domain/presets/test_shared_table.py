@@ -157,6 +157,7 @@ def as_toml(tables: dict[str, dict]) -> str:
     return "\n".join(lines)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("seed", range(20))
 def test_shared_line_equals_that_line_in_each_preset(read, seed) -> None:
     chance = random.Random(seed)  # noqa: S311

@@ -198,6 +198,7 @@ def test_watermarked_copy_inherits_the_quality(source_format, options, equal_qua
     assert copy_with() != copy_with(quality=70)
 
 
+@pytest.mark.slow
 def test_blurred_copy_inherits_the_quality() -> None:
     small = {"name": "small", "width": 96, "format": "webp", "quality": 92}
     keys = {"resize.renditions": small, "detect.rendition": "small", "detect.blur_faces": ["small"]}

@@ -79,6 +79,7 @@ def test_query_finds_text(text, found, not_found, form):
 LETTERS = "北海道東京の写真ねこカートパスタｶﾞน้ำตกทะเลภูก็الشمسةकिलाé1 \u200c-"
 
 
+@pytest.mark.slow
 @settings(derandomize=True, max_examples=150, deadline=None)
 @given(st.text(LETTERS, max_size=40))
 def test_every_text_finds_itself(text):

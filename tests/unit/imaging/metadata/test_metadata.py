@@ -446,6 +446,7 @@ def test_licence_that_is_not_an_http_url_is_ignored(value: str) -> None:
     assert read_metadata(data).fields == {}
 
 
+@pytest.mark.slow
 def test_overlapping_tags_take_no_more_memory_than_the_file() -> None:
     size, count = 1 << 20, 4000
     tags = b"".join(struct.pack("<HHII", 0x1000 + n, 7, size - 8 - n, 8) for n in range(count))
@@ -479,6 +480,7 @@ def test_deep_nesting_is_refused() -> None:
     assert [item.group for item in xmp_items(b"<a>" * 5000)] == ["unknown"]
 
 
+@pytest.mark.slow
 def test_broken_metadata_raises_no_error() -> None:
     rng = random.Random(7)  # noqa: S311  # the same every time
     sources = [sample("coffee-gps.jpg"), sample("fig-cutout-alpha.png")]

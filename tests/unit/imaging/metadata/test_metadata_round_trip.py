@@ -17,6 +17,8 @@ from photo_pipeline.imaging.metadata.upload import fitted, read_upload
 from photo_pipeline.pipeline.stages import resize, watermark
 from support.pictures import save
 
+pytestmark = pytest.mark.slow_variants
+
 PICTURE = Image.new("RGB", (8, 8), "teal")
 KEEP_ALL = MetadataParameters(keep=get_args(Keepable))
 CAMERA_CAPTIONS = ("SONY DSC", "OLYMPUS DIGITAL CAMERA", "DCIM folder on a card", "Digital Camera")
@@ -63,6 +65,7 @@ def test_texts_of_a_file_read_back_equal(format_: str) -> None:
         assert_reads_back(kept_of_file(dict.fromkeys(FIELDS, text)), format_)
 
 
+@pytest.mark.slow
 def test_mixed_texts_read_back_equal() -> None:
     choose = random.Random(1)  # noqa: S311  # the same texts each time
     for _ in range(50):

@@ -65,6 +65,7 @@ def _stored(image, orientation, format_, **options):
     return save(as_stored(image, orientation), format_, exif=exif, **options)
 
 
+@pytest.mark.slow_variants
 @pytest.mark.parametrize("orientation", range(1, 9))
 @pytest.mark.parametrize("edit", [COVER, TURNED], ids=["alone", "turned"])
 def test_files_that_differ_in_the_region_give_the_same_bytes(orientation, edit):

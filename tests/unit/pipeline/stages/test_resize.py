@@ -118,6 +118,7 @@ def test_renditions_are_upright(orientation: int) -> None:
         assert mean_difference(opened(picture), expected) < 4
 
 
+@pytest.mark.slow
 def test_resizing_in_steps_is_as_good_as_from_the_full_photo() -> None:
     full = noise(1200, 900)
     output = run(raw_png(full), 1024, 640, 320, 160)

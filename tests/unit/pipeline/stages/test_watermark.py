@@ -521,6 +521,7 @@ def test_garbage_is_refused() -> None:
         watermark({"x": b"\xff\xd8\xff\xe0"}, WatermarkParameters(renditions=("x",)))
 
 
+@pytest.mark.slow
 def test_twelve_megapixels_are_not_handled_pixel_by_pixel() -> None:
     data = save(Image.new("RGB", (4000, 3000), (90, 120, 30)), "JPEG")
     with at_most_calls(500_000):

@@ -38,6 +38,8 @@ from support.api import SETTINGS, Client, api_over
 from support.pictures import save
 from support.pipeline import World, make_photo
 
+pytestmark = pytest.mark.slow_variants
+
 PAPER = (250, 200, 100)
 
 

@@ -172,6 +172,7 @@ async def test_no_picture_of_a_deleted_photo_stays(world: World, photo: Photo) -
     assert (sandbox.made, world.blobs.data) == (["w160"], {})
 
 
+@pytest.mark.slow
 async def test_new_custom_size_replaces_the_oldest_but_no_public_one(
     world: World, photo: Photo
 ) -> None:

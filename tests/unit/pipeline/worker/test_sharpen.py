@@ -17,6 +17,8 @@ from support.pictures import gaussian_noise, save
 from support.presets import preset_with
 from support.size_service import Service, requested
 
+pytestmark = pytest.mark.slow
+
 COFFEE = (SAMPLES / "coffee-gps.jpg").read_bytes()  # 600 x 400
 SIGNED = {"text": "Ada", "unmarked": "signed", "renditions": ["480"]}
 

@@ -18,6 +18,8 @@ from support.paths import SAMPLES
 from support.pipeline import make_photo
 from support.size_service import Service
 
+pytestmark = pytest.mark.slow_variants
+
 FORMATS = ("jpeg", "webp", "avif")
 USUAL = [None, None, 70]
 AS_JPEG_92 = [92, 95, 85]
@@ -127,6 +129,7 @@ def test_quality_is_not_part_of_the_hash() -> None:
     assert len({sized_picture(photo, Size(480), "avif").sha256 for photo in photos}) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("watermark", [False, {"text": "Ada", "unmarked": "signed"}])
 async def test_worker_encodes_sizes_and_crops_at_the_quality(watermark) -> None:
     service = Service()

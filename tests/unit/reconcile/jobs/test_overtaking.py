@@ -9,7 +9,7 @@ from photo_pipeline.domain.presets.preset import make_presets
 from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pipeline import STAGES
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 ADA = {"owner": "ada"}
 PRESETS = {

@@ -221,6 +221,7 @@ async def test_a_photo_in_progress_ends_its_run_first(world: World) -> None:
     assert (await world.photos.get(photo.id)).run == 2
 
 
+@pytest.mark.slow
 async def test_photos_wait_in_the_database_while_throttled(world: World) -> None:
     ids, jobs = await _photos(world, 5), world.jobs
     stop = asyncio.Event()
@@ -245,6 +246,7 @@ async def test_photos_wait_in_the_database_while_throttled(world: World) -> None
     assert len(done) == 4
 
 
+@pytest.mark.slow
 async def test_skipped_photos_wait_for_no_worker(
     world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -268,6 +270,7 @@ async def test_skipped_photos_wait_for_no_worker(
     assert runner.throttle.speed == 0  # nothing is known of the workers yet
 
 
+@pytest.mark.slow
 async def test_failing_preset_stops_the_job(world: World) -> None:
     ids, jobs = await _photos(world, 30), world.jobs
     preset = Preset(name="new", stages={**NEW.stages, "first": {"suffix": "x"}})

@@ -94,6 +94,7 @@ async def test_web_ui_redirects_to_a_trailing_slash(client: Client) -> None:
             assert response.status == 200
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", ["/docs", "/docs/"])
 async def test_the_documentation_page_finds_its_files_below_any_prefix(
     world: World, path: str
@@ -113,6 +114,7 @@ async def test_the_documentation_page_finds_its_files_below_any_prefix(
                 assert immutable is ("?v=" in file)
 
 
+@pytest.mark.slow
 async def test_contracts_name_the_public_url(client: Client) -> None:
     async with client.get("/openapi.json") as response:
         document = await response.json()

@@ -114,6 +114,7 @@ def test_a_fully_transparent_picture_has_facts_too() -> None:
     assert found["colours"] == [{"hex": "#808080", "share": 1.0, "name": "grey"}]
 
 
+@pytest.mark.slow
 def test_sharpness_falls_with_blur() -> None:
     variances, verdicts = [], []
     for radius in (0, 1, 2, 6):
@@ -309,6 +310,7 @@ def test_facts_of_pixels_do_not_depend_on_the_detectors() -> None:
         assert alone[name] == beside[name]
 
 
+@pytest.mark.slow
 def test_a_large_input_is_shrunk_for_the_detectors() -> None:
     large = scene().resize((2560, 1920))
     small = facts(large.resize((640, 480), Image.Resampling.LANCZOS))
