@@ -4,7 +4,8 @@ A *view* is another picture that the file can show, such as a frame of an animat
 picture has the view None. A *flag* is a reason for review, such as ``phone`` or ``url``.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from functools import partial
 from itertools import chain
 from typing import Any, Final, NamedTuple
 
@@ -22,7 +23,14 @@ from photo_pipeline.domain.presets.detect import DetectParameters
 from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN
 from photo_pipeline.domain.values.facts.detect import FLAGGED_LINES
 from photo_pipeline.domain.values.moderation import Flag
-from photo_pipeline.domain.values.texts.patterns import WORD, find_contacts, find_words, normalized
+from photo_pipeline.domain.values.texts.patterns import (
+    WORD,
+    TextMatch,
+    find_contacts,
+    find_words,
+    normalized,
+    without_licence_urls,
+)
 from photo_pipeline.imaging.views import LOGO_VIEW
 from photo_pipeline.imaging.watermark.lettering import simplified
 
@@ -130,10 +138,20 @@ def _continues(first: Line, second: Line) -> bool:
 
 def _flags_by_text(rows: Sequence[Sequence[str]], parameters: DetectParameters) -> list[set[str]]:
     """Check *rows* as one page, and return the names of the flags for each of their texts."""
+    without_licences = [list(map(without_licence_urls, row)) for row in rows]
+    contacts = _matches_by_text(without_licences, find_contacts)
+    words = _matches_by_text(rows, partial(find_words, phrases=parameters.review_words))
+    wanted_flags = {*parameters.review_text, WORD}
+    return [(contact | word) & wanted_flags for contact, word in zip(contacts, words, strict=True)]
+
+
+def _matches_by_text(
+    rows: Sequence[Sequence[str]], find: Callable[[str], Iterable[TextMatch]]
+) -> list[set[str]]:
+    """Search *rows* as one page, and return the names of the matches in each of their texts."""
     normalized_rows = [list(map(normalized, row)) for row in rows]
     page = "\n".join(map(" ".join, normalized_rows))
-    findings = [each for each in find_contacts(page) if each.name in parameters.review_text]
-    findings += find_words(page, parameters.review_words)
+    findings = list(find(page))
     # Each text gets the findings that overlap its part of the page.
     flags = []
     start = 0

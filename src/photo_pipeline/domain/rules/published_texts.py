@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterable
 from typing import Any, Final
 
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.stored import (
     StoredStages,
@@ -16,17 +17,26 @@ from photo_pipeline.domain.presets.stored import (
     renditions_to_blur,
     review_text,
     review_words,
+    watermarked_sources,
 )
 from photo_pipeline.domain.values.moderation import Flag, Gate
-from photo_pipeline.domain.values.stage import KEYWORDS
+from photo_pipeline.domain.values.stage import KEYWORDS, ORIGINAL
+from photo_pipeline.domain.values.texts.camera import EQUIPMENT
 from photo_pipeline.domain.values.texts.fields import DESCRIPTIONS, TAKEN_AT
-from photo_pipeline.domain.values.texts.groups import FIELDS
-from photo_pipeline.domain.values.texts.patterns import find_contacts, find_words, normalized
+from photo_pipeline.domain.values.texts.groups import FIELDS, Group, with_implied
+from photo_pipeline.domain.values.texts.patterns import (
+    find_contacts,
+    find_words,
+    normalized,
+    without_licence_urls,
+)
 
 PUBLISHED_TEXTS: Final = (
     *("alt_text", "title", "headline", "caption"),
     *("keywords", "creator", "copyright", "taken_at"),
 )
+_RIGHTS_AND_ORIGIN: Final = frozenset({Group.COPYRIGHT, Group.CREATOR, Group.LICENCE, Group.ORIGIN})
+"""These groups have texts that only the metadata of pictures shows, such as the credit."""
 _BETWEEN_TEXTS: Final = "\n" * 4  # no pattern skips more than three separators
 
 
@@ -75,17 +85,36 @@ def _holds_for_texts(preset: Preset) -> bool:
 
 def _checked_texts(photo: Photo) -> set[tuple[str, str]]:
     """Return each text to check with the name of its field. Each keyword is a text of its own."""
+    layers = photo.layers
     # A worker has read the file's texts before it has stored them in the photo's fields.
-    texts = visitor_texts(photo.model_copy(update=photo.layers.shown))
+    texts = visitor_texts(photo.model_copy(update=layers.shown))
+    names = _further_fields(photo.preset.stages)
+    texts |= {name: text for name, text in layers.resolved.items() if name in names}
     texts.pop(TAKEN_AT, None)
     keywords = texts.pop(KEYWORDS, ())
     return {*texts.items(), *((KEYWORDS, keyword) for keyword in keywords)}
 
 
-def _flags(texts: Iterable[str], presets: Collection[Preset]) -> list[Flag]:
+def _further_fields(stages: StoredStages) -> set[str]:
+    """Return the fields that visitors get in the metadata of pictures, or as ``camera``."""
+    kept = set(kept_groups(stages))
+    if ORIGINAL in watermarked_sources(stages):  # its copy keeps the default groups
+        kept.update(MetadataParameters().keep)
+    groups = with_implied(kept) & _RIGHTS_AND_ORIGIN
+    names = {name for name, group in FIELDS.items() if group in groups}
+    return {*names, *EQUIPMENT.values()}
+
+
+def _flags(texts: Collection[str], presets: Collection[Preset]) -> list[Flag]:
+    """Return the flags that the lists of the *presets* raise for *texts*."""
     kinds = {kind for preset in presets for kind in review_text(preset.stages)}
     phrases = {phrase for preset in presets for phrase in review_words(preset.stages)}
-    page = _BETWEEN_TEXTS.join(map(normalized, texts))
-    names = {match.name for match in find_contacts(page)} & kinds
-    names |= {match.name for match in find_words(page, list(phrases))}
+    contacts = find_contacts(_as_page(map(without_licence_urls, texts)))
+    words = find_words(_as_page(texts), list(phrases))
+    names = {match.name for match in contacts} & kinds
+    names |= {match.name for match in words}
     return [Flag(kind="text", name=name) for name in sorted(names)]
+
+
+def _as_page(texts: Iterable[str]) -> str:
+    return _BETWEEN_TEXTS.join(map(normalized, texts))

@@ -53,6 +53,20 @@ _CONTACTS: Final = {
 }
 _PATTERNS: Final = {name: re.compile("|".join(each)) for name, each in _CONTACTS.items()}
 
+_LICENCE_URL: Final = re.compile(
+    r"""
+    (?<![^\s(\[<"'])  # nothing may stand before the host, except the scheme
+    (https?://)?creativecommons\.org/
+    ( licenses/by(-sa|-nd|-nc|-nc-sa|-nc-nd|-nd-nc)?/([1-4]\.0|2\.[15])(/[a-z]{2}|/igo)?
+    | publicdomain/(zero|mark)/1\.0
+    )
+    (/(deed|legalcode)(\.[a-z]{2}([_-][a-z]{2,4})?)?)?/?
+    (?=[)\]>"'.,;]*(\s|$))  # only punctuation may follow
+    """,
+    re.VERBOSE | re.IGNORECASE | re.ASCII,
+)
+"""Matches the URL of a Creative Commons licence, through which nobody reaches the uploader."""
+
 _SPACED: Final = r"[^\W_\u0e00-\u0eff\u3000-\u9fff]"
 """Matches a digit, or a letter of a script that has spaces between its words."""
 
@@ -63,6 +77,11 @@ class TextMatch(NamedTuple):
     name: str
     start: int
     end: int
+
+
+def without_licence_urls(text: str) -> str:
+    """Remove the URLs of licences. Do so first: ``normalized`` makes other hosts look the same."""
+    return _LICENCE_URL.sub("", text)
 
 
 def normalized(text: str) -> str:

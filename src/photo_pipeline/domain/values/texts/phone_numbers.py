@@ -46,6 +46,8 @@ _YEAR: Final = r"(19|20)\d\d"
 _DATE: Final = f"({_YEAR}[./-]{_DAY}[./-]{_DAY}|{_DAY}[./-]{_DAY}[./-]{_YEAR})"
 _SHORT_DATE: Final = rf"{_DAY}[./]{_DAY}([./](\d\d)?)?"  # 15.03.25, 15.03. or 15/03
 _SHORT_TIME: Final = r"[0-2]?\d\.[0-5]\d"
+_APERTURES: Final = r"(\d-)?\d\.\d(-\d(\.\d)?)?"
+_FOCAL_LENGTH: Final = r"\d{1,3}(\.\d)?"
 
 _CURRENCY_SIGN: Final = r"[$£¥฿\u20a0-\u20c0]"
 _CURRENCY_NAMES: Final = (
@@ -71,6 +73,7 @@ _UNLIKELY_NUMBERS: Final = (
     rf"{_START}[1-9]\d{{0,2}}([.,]\d{{3}})+[.,]000(?![.,]?\d)",  # a round amount
     rf"{_START}{_DAY}[./]{_DAY}[./]\d\d {_SHORT_TIME}{_END}",  # 15.03.24 14.22
     rf"{_START}\d \d{{5}} \d{{5}} \d{_END}",  # below an American barcode
+    rf"{_START}{_APERTURES}/{_FOCAL_LENGTH}-{_FOCAL_LENGTH}{_END}",  # a lens: 2.8-4.0/9.1-146
 )
 _UNLIKELY_NUMBER: Final = re.compile("|".join(_UNLIKELY_NUMBERS))
 _SIZE: Final = re.compile(r"[1-9]\d{0,2}(?:\.5)?")
