@@ -27,7 +27,7 @@ from photo_pipeline.embedded.seaweedfs import CREDENTIALS
 from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.runtime.site_folder import BUCKET_COPY_VOLUME
 from released.releases import RELEASES
-from released.store_site import animation
+from released.store_site import uncheckable_photo
 from support.deployment.machines import (
     FIRST_ADDRESS,
     Machine,
@@ -119,7 +119,7 @@ class Site:
 
     async def assert_intact(self) -> None:
         await self.assert_serves_only_public_photos()
-        assert (await self.admin.upload(animation(), privat="true"))[0] == 400
+        assert (await self.admin.upload(uncheckable_photo(), privat="true"))[0] == 400
         await self.assert_cron_backs_up()
 
     async def assert_cron_backs_up(self) -> None:
@@ -129,7 +129,7 @@ class Site:
 
     async def assert_serves_only_public_photos(self) -> None:
         public = await self.upload()
-        restricted = [await self.upload(private="true"), await self.upload(animation())]
+        restricted = [await self.upload(private="true"), await self.upload(uncheckable_photo())]
         if self.has_own_check:
             restricted.append(await self.upload((SAMPLES / "cat-small.jpg").read_bytes()))
         for photo_id in (public, *restricted):

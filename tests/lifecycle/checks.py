@@ -202,6 +202,17 @@ class Checks:
             statuses = {response.status for response in self.service.get_all(requests)}
             assert 200 not in statuses, f"{photo} is served before detection"
 
+    def stays_public(self, photo: Photo) -> None:
+        """Check that visitors get *photo* once its watermark is drawn, even before detection."""
+
+        def is_drawn() -> None:
+            document = self.service.call(BACK_END, "GET", f"/status/{photo.id}")
+            stages = [each for each in document["stages"] if each["name"] != "detect"]
+            assert all(each["status"] == "done" for each in stages), f"{photo.word}: {document}"
+
+        self.service.eventually(is_drawn)
+        assert self._served([photo]), f"new texts have taken {photo} offline"
+
     def _text(self, photo: Photo, document: dict[str, Any]) -> None:
         """Check that text, search keys and flags belong to the current picture and watermark."""
         detection = document["detection"] or {}

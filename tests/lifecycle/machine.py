@@ -452,6 +452,7 @@ class PhotoLife(
         photo = self.pick(number, may_run=may_run)
         caller = self.name_caller(caller, photo)
         focus = {"focal_point": [0.25, next(_serial) % 997 / 1000]} if moves_focus else {}
+        was_public = photo.public and not photo.running
         if self.send(caller, "PATCH", "/photos/{}", photo, creator=creator, **focus):
             current = self.library.presets[photo.preset]
             if moves_focus:
@@ -460,6 +461,8 @@ class PhotoLife(
                 photo.change_texts(current, creator=creator)
             if moves_focus:
                 photo.run()
+        if was_public and photo.public and not moves_focus:
+            self.check.stays_public(photo)
         self.check.photo(photo)
 
     @has_photos

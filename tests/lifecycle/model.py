@@ -407,14 +407,14 @@ class Photo:
 
     @also_for_twins
     def run(self) -> None:
-        """Make the pictures again. No approval covers a new text in the watermark."""
+        """Make the pictures again. An approval stays, unless the preset holds the new watermark."""
         self.embedded = Credits(self.creator, self.copyright)
         self.run_replaces = False
         self.running = self.rules.detected is not None
         before, self.drawn = self.drawn, self.creator if self.rules.credited else None
         if self.drawn not in (None, before):
             self._swap()
-            if self.verdict == "approved":
+            if self.verdict == "approved" and self.rules.holds_drawn(self.drawn):
                 self.verdict = "review"
                 self._take_down()
         if self.rules.detected is None and self.verdict in RELEASED:
@@ -818,7 +818,7 @@ class Photo:
         verdicts = self.possible("verdict")
         if self.rules.credited:
             self.allow(drawn=self.possible("drawn") | self.possible("creator"))
-            if "approved" in verdicts:
+            if "approved" in verdicts and any(map(self.rules.holds_drawn, self.possible("drawn"))):
                 verdicts.add("review")
         else:
             self.allow(drawn={None})

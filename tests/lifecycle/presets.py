@@ -85,6 +85,11 @@ class Preset:
     def access(self) -> Gets:
         return self.gets & PICTURES
 
+    def holds_drawn(self, creator: str | None) -> bool:
+        """Return whether a watermark that newly shows *creator* ends an approval."""
+        is_flagged = creator == LISTED_WORD and Gets.WITH_WORD not in self.gets
+        return is_flagged or Gets.DOUBTFUL | Gets.FLAGGED not in self.gets
+
     def is_chosen(self, choice: Choice) -> bool:
         return (self.name, self.version) == (choice.name, choice.version)
 
@@ -128,6 +133,7 @@ _PRESETS = (
     Preset("screened", _GATED, reads_text=True),
     Preset(UNCHECKED, _GATED & ~Gets.UNRULED),
     Preset("moderated", _GATED & ~Gets.FLAGGED),
+    Preset("bylined", _GATED & ~Gets.UNMARKED, credited=True),
     Preset(
         "credited", _HELD_PROOFS & ~Gets.WITH_WORD, credited=True, wide_gamut=True, reads_text=True
     ),

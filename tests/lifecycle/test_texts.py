@@ -1,5 +1,7 @@
 """Scripted lives in which texts change, and a cropped photo is rotated."""
 
+import pytest
+
 from lifecycle.machine import PhotoLife
 from lifecycle.model import BACK_END
 
@@ -24,6 +26,17 @@ def test_new_credits_reach_the_pictures_of_a_busy_photo(life: PhotoLife) -> None
     life.sign(number=2, caller="owner", creator="Y", may_run=True)
     life.resume("detect")
     assert life.pick(2).drawn == "Y"
+
+
+@pytest.mark.parametrize("verdict", ["passed", "approved"])
+def test_new_credit_takes_no_photo_offline(life: PhotoLife, verdict: str) -> None:
+    life.upload(owner=0, with_token=True, preset="bylined")
+    if verdict == "approved":
+        life.approve(number=2)
+    life.service.pause("detect")
+    life.sign(number=2, caller="owner", creator="Y")
+    life.resume("detect")
+    assert (life.pick(2).drawn, life.pick(2).verdict) == ("Y", verdict)
 
 
 def test_removed_copyright_leaves_the_pictures_and_the_cache(life: PhotoLife) -> None:

@@ -27,6 +27,7 @@ from photo_pipeline.embedded.servers import embedded_servers
 from released.archives import SITE_HOME
 from released.pictures import large_picture
 from support.backups import Library
+from support.hdr_photos import with_unknown_map
 from support.owners import Caller, http_session
 from support.paths import SAMPLES
 from support.programs import mongodump
@@ -75,7 +76,7 @@ async def _use(photos: Library) -> dict[str, Any]:
         "public": small_photo("cat-small.jpg"),
         "hidden": small_photo("cat-small.jpg"),
         "rejected": small_photo("coffee-gps.jpg"),
-        "held": animation(),
+        "held": uncheckable_photo(),
         "covered": small_photo("cat-small.jpg"),
         "watermarked": large_picture(),
     }
@@ -110,13 +111,9 @@ def small_photo(sample: str) -> bytes:
     return file.getvalue()
 
 
-def animation() -> bytes:
-    """Return an animation, which a gate holds whatever the models say."""
-    first = Image.new("RGB", (64, 64), "navy")
-    second = Image.new("RGB", (64, 64), "teal")
-    file = io.BytesIO()
-    first.save(file, "GIF", save_all=True, append_images=[second])
-    return file.getvalue()
+def uncheckable_photo() -> bytes:
+    """Return a photo that a gate holds whatever the models say."""
+    return with_unknown_map(Image.new("RGB", (64, 64), "navy"), Image.new("RGB", (64, 64), "teal"))
 
 
 def file_hashes(space: Space) -> dict[str, str]:

@@ -102,6 +102,12 @@ def with_gain_map(base: Image.Image, gains: Image.Image, **numbers: str) -> byte
     return save(base, "JPEG", xmp=xmp(), quality=95) + second
 
 
+def with_unknown_map(base: Image.Image, gains: Image.Image) -> bytes:
+    """Return a JPEG whose gain map cannot be read. A gate holds it, whatever the models say."""
+    second = with_segment(save(gains, "JPEG"), iso(version=9))
+    return save(base, "JPEG", xmp=xmp()) + second
+
+
 def hidden_in_gain_map(picture: Image.Image) -> bytes:
     """Return a grey JPEG that shows *picture* on an HDR screen.
 

@@ -5,7 +5,8 @@ text in a picture.
 """
 
 import io
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
@@ -135,6 +136,22 @@ class TextSite:
             return await run(step, known)
 
         executor.run = run_after_action
+
+    @contextmanager
+    def watching(self) -> Iterator[list[Photo]]:
+        """Collect the photo as each update within the block leaves it."""
+        states: list[Photo] = []
+        photos = self.world.photos
+        apply = photos.apply
+
+        async def apply_and_note(*arguments: Any) -> Any:
+            result = await apply(*arguments)
+            states.append(result.photo)
+            return result
+
+        photos.apply = apply_and_note
+        yield states
+        photos.apply = apply
 
     async def photo(self) -> Photo:
         return await self.world.photos.get(self.id)

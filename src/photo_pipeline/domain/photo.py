@@ -24,6 +24,7 @@ from photo_pipeline.domain.values.pictures.content_credentials import Credential
 from photo_pipeline.domain.values.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.values.pictures.edit import LastEdit, PhotoEdit
 from photo_pipeline.domain.values.pictures.personal_watermark import WATERMARK
+from photo_pipeline.domain.values.pipeline import PIPELINE
 from photo_pipeline.domain.values.provenance import Origin
 from photo_pipeline.domain.values.receipt import Receipt
 from photo_pipeline.domain.values.search.terms import SearchTerms
@@ -135,6 +136,13 @@ class Rendition(_Facts):
     def is_delivery(self) -> bool:
         """Whether ``resize.delivery`` has made it. The name alone could be that of any size."""
         return self.crc32 is not None
+
+    @property
+    def may_show_frames(self) -> bool:
+        """Whether, for an animation, it may show anything but the still that ``resize`` chose."""
+        if self.stage not in PIPELINE:  # a stage of a package need not set `moving`
+            return self.format != "jpeg"
+        return self.moving or self.name == f"{ORIGINAL}-watermarked"
 
     @property
     def files(self) -> Mapping[str, tuple[int, str]]:
@@ -693,6 +701,11 @@ class Photo(OriginalFile):
     def moves(self) -> bool:
         """Whether the original is an animation, as far as a stage has found out."""
         return any(ANIMATED in slot.facts for slot in self.stages.values())
+
+    @property
+    def shows_frames(self) -> bool:
+        """Whether a rendition may show more of an animation than the still that detection saw."""
+        return self.moves and any(each.may_show_frames for each in self.renditions)
 
     @property
     def layers(self) -> TextLayers:

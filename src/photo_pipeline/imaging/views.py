@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Final, cast
 from PIL import Image
 from PIL.TiffImagePlugin import TiffImageFile
 
+from photo_pipeline.domain.values.facts.detect import PAGES
 from photo_pipeline.domain.values.pictures.edit import UNEDITED_VIEW, PhotoEdit
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.imaging.containers.tiff import MAX_PREVIEWS, is_reduced
@@ -85,7 +86,7 @@ def other_views(
     for part, part_views in _dng_pictures(original):
         _render(views, part, part_views)
     if _has_more_pages(original):
-        views.missing.append("pages")
+        views.missing.append(PAGES)
     return views
 
 

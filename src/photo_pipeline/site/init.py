@@ -176,7 +176,7 @@ Wrote the site's files into {folder}.
 
 {_next_steps(folder)}
 
-Doubtful photos and animations wait for a moderator at {url.http("/#/review")}.
+Doubtful photos wait for a moderator at {url.http("/#/review")}.
 
 Check the repository and its access key in {BACKUP_FILE}. Then copy that file to another machine.
 Without {BACKUP_FILE}, nobody can read your backups."""

@@ -25,6 +25,10 @@ gate = "off"
 [gated]
 gate = "hold"
 
+[moving]
+gate = "hold"
+resize.renditions = [{ name = "motion", width = 200, format = "webp", animation = "all" }]
+
 [doubting]
 gate = "hold"
 detect = { review = 0.1, block = 0.9 }
@@ -159,7 +163,7 @@ async def test_a_person_decides_and_may_change_the_decision(
     assert (await _decide(fleet, api, "nothing", verdict="reject", by="bob"))[0] == 404
 
 
-async def test_an_animation_waits_for_a_person(
+async def test_an_animation_waits_for_a_person_if_a_rendition_moves(
     fleet: Fleet, environment: dict[str, str], tmp_path: Path
 ) -> None:
     api = await fleet.start_api("api,workers", environment=environment)
@@ -167,6 +171,8 @@ async def test_an_animation_waits_for_a_person(
     with Image.open(PHOTO) as first, Image.open(DOUBTED) as other:
         first.save(moving, save_all=True, append_images=[other.resize(first.size)])
     photo_id = await fleet.upload(api, moving, preset="gated")
+    assert (await fleet.outcome(api, photo_id))["moderation"]["verdict"] == "passed"
+    photo_id = await fleet.upload(api, moving, preset="moving")
     moderation = (await fleet.outcome(api, photo_id))["moderation"]
     assert (moderation["verdict"], moderation["band"]) == ("review", "ok")
     await _closed(fleet, api, photo_id, 403, "held")

@@ -160,8 +160,13 @@ async def test_reprocessing_brings_the_default_gate(
 
     await client.reprocess(photo_id)
 
+    moderation = (await fleet.outcome(api, photo_id))["moderation"]
+    assert (moderation["gate"], moderation["verdict"]) == ("hold", "passed")
+
+    await client.reprocess(photo_id, preset="web")
+
     assert (await fleet.outcome(api, photo_id))["moderation"]["verdict"] == "review"
-    assert await visitor.status(f"/photos/{photo_id}/160") == 403
+    assert await visitor.status(f"/photos/{photo_id}/motion") == 403
 
 
 async def _pixels(client: Client, photo_id: str) -> np.ndarray:

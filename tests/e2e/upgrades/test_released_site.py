@@ -14,7 +14,7 @@ import pytest
 from released.archives import SITE_ARCHIVE, SITE_HOME, extract
 from released.releases import latest_first, older, since
 from released.responses import MIGRATED_FIELDS, find_changes, hash_or_status, without_fields
-from released.store_site import ORIGIN, URL, animation, file_hashes, small_photo
+from released.store_site import ORIGIN, URL, file_hashes, small_photo, uncheckable_photo
 from support.backups import Library
 from support.owners import Caller, http_session
 from support.servers.processes import Fleet, Space
@@ -60,7 +60,7 @@ async def test_site_keeps_its_keys_gate_and_trash(
             assert response.headers["Access-Control-Allow-Origin"] == ORIGIN
 
         passed = await _upload(website, cat, verdict="passed")
-        held = await _upload(await website.token("ada"), animation(), verdict="review")
+        held = await _upload(await website.token("ada"), uncheckable_photo(), verdict="review")
         assert await visitor.status(f"/photos/{passed}/320") == 200
         assert await visitor.status(f"/photos/{held}/320") == 403
         approval = {"verdict": "approve"}
@@ -86,7 +86,7 @@ async def test_site_keeps_its_gates_and_its_key_for_visitors(
         assert {preset["gate"] for preset in presets} == {"hold"}
         visitor = Caller(http, api.url, keys["visitor"])
         assert await visitor.status("/photos") == 200
-        assert (await visitor.upload(animation()))[0] == 403
+        assert (await visitor.upload(uncheckable_photo()))[0] == 403
 
 
 async def _upload(caller: Caller, picture: bytes, *, verdict: str) -> str:

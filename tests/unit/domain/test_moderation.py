@@ -75,20 +75,30 @@ def test_the_verdict_follows_detection_and_gate(
     assert (found.reason is None) is (verdict is Verdict.PASSED)
 
 
-def test_an_animation_waits_for_a_moderator() -> None:
-    """Detection checks only its first frame."""
+def test_resize_records_whether_the_original_moves() -> None:
     frames = [Image.new("RGB", (8, 8), colour) for colour in ("red", "blue")]
     for format_, more in (("GIF", {}), ("PNG", {"default_image": True}), ("WEBP", {})):
         moving = save(frames[0], format_, save_all=True, append_images=frames[1:], **more)
         facts = resize.resize({ORIGINAL: moving}, resize.ResizeParameters()).facts
-        photo = make_photo(moderation=Moderation(gate=Gate.HOLD))
+        photo = make_photo()
         slot = photo.stages["first"].model_copy(update={"facts": facts})
-        photo = photo.model_copy(update={"stages": {**photo.stages, "first": slot}})
-        assert photo.moderation
-        found = judged(photo.moderation, detected("ok"), utc_now(), moves=photo.moves)
-        assert (found.verdict, found.band) == (Verdict.REVIEW, "ok")
+        assert photo.model_copy(update={"stages": {**photo.stages, "first": slot}}).moves
     still = resize.resize({ORIGINAL: save(frames[0])}, resize.ResizeParameters()).facts
     assert "animated" not in still
+
+
+@pytest.mark.parametrize(
+    ("unchecked", "reason"),
+    [
+        (["pages"], None),
+        (["frames"], "detection did not check: frames"),
+        (["sensor", "pages"], "detection did not check: sensor"),
+    ],
+)
+def test_every_unchecked_part_but_pages_holds(unchecked: list[str], reason: str | None) -> None:
+    facts = detected("ok") | {"unchecked": unchecked}
+    found = judged(Moderation(gate=Gate.HOLD), facts, utc_now())
+    assert (found.released, found.reason) == (reason is None, reason)
 
 
 def test_a_moderators_decision_overrides_detection() -> None:

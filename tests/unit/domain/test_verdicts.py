@@ -47,6 +47,7 @@ flagged text, clean run     |review   review   review   review   blocked  review
 edit                        |none     pending  none     review   blocked  review   rejected waits
 uncovering                  |review   review   review   review   blocked  review   rejected review
 new watermark               |none     pending  pending  review   blocked  review   rejected waits
+new frames                  |none     pending  review   review   blocked  review   rejected waits
 replacement, clean          |none     passed   passed   review   blocked  review   rejected passed
 replacement, unsafe         |none     blocked  blocked  blocked  blocked  blocked  rejected blocked
 replacement, blocklisted    |blocked  blocked  blocked  blocked  blocked  blocked  rejected blocked
@@ -196,6 +197,7 @@ EVENTS = {
     "edit": lambda before: verdicts.on_edit(before, NOW),
     "uncovering": lambda before: verdicts.on_uncovering(before, Gate.BLOCK, NOW),
     "new watermark": lambda before: verdicts.on_new_watermark(before, NOW),
+    "new frames": lambda before: verdicts.on_new_frames(before, NOW),
     "replacement, clean": lambda before: replacement(before, CLEAN),
     "replacement, unsafe": lambda before: replacement(before, UNSAFE),
     "replacement, blocklisted": lambda before: replacement(before, CLEAN, KNOWN),

@@ -29,7 +29,8 @@ TEXT_EDITS_MEAN: Final = (
     "If the pictures contain a changed text, in the watermark or as metadata, a run makes them "
     "anew with the photo's version of its preset. That run follows the current one, if necessary, "
     "and does not count against the daily limit. The photo keeps its pictures and its verdict "
-    "meanwhile, but moderation judges a new text in the watermark."
+    "meanwhile. A new text in the watermark must pass the same lists. With `detect.review = 0` or "
+    "a review stage, it also ends an approval, and a passed photo waits for detection."
 )
 
 _UNREAD_TEXTS: Final = {**dict.fromkeys(GROUPS, "unknown"), TAKEN_AT: "1000-01-01T00:00:00"}

@@ -20,7 +20,6 @@ from photo_pipeline.detectors.text.reader import (
     Reading,
 )
 from photo_pipeline.domain.presets.detect import DetectParameters
-from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN
 from photo_pipeline.domain.values.facts.detect import FLAGGED_LINES
 from photo_pipeline.domain.values.moderation import Flag
 from photo_pipeline.domain.values.texts.patterns import (
@@ -32,7 +31,7 @@ from photo_pipeline.domain.values.texts.patterns import (
     without_licence_urls,
 )
 from photo_pipeline.imaging.views import LOGO_VIEW
-from photo_pipeline.imaging.watermark.lettering import simplified
+from photo_pipeline.imaging.watermark.lettering import typed_and_drawn
 
 MAX_LINES: Final = MAX_TOTAL_LENGTH // LINE_OVERHEAD
 """The most lines to store. One reading has fewer, but the flagged lines of views add to them."""
@@ -163,10 +162,8 @@ def _matches_by_text(
 
 
 def _check_watermark(parameters: DetectParameters) -> set[str]:
-    """Check the users' texts as typed, and as drawn: a watermark drops emoji and a second ©."""
-    typed = parameters.watermark_texts
-    drawn = [simplified(COPYRIGHT_SIGN.sub("", text), ()) for text in typed]
-    rows = [[text] for text in (*typed, *drawn)]
+    """Check the users' texts in the watermark, which an earlier run may have drawn."""
+    rows = [[text] for text in typed_and_drawn(parameters.watermark_texts)]
     return set().union(*_flags_by_text(rows, parameters))
 
 

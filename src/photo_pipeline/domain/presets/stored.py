@@ -222,6 +222,10 @@ def review_stage_parameters(stages: StoredStages) -> StoredStages:
     return {name: parameters for name, parameters in stages.items() if name in listed}
 
 
+def holds_every_photo(stages: StoredStages) -> bool:
+    return bool(stages.get("detect", {}).get("review") == 0)
+
+
 def has_rules(stages: StoredStages) -> bool:
     return bool(stages.get("detect", {}).get("rules"))
 

@@ -36,7 +36,6 @@ from photo_pipeline.domain.rules.reports import Reports
 from photo_pipeline.domain.values.actor import Actor
 from photo_pipeline.domain.values.claims import Claims
 from photo_pipeline.domain.values.facts.detect import TEXT
-from photo_pipeline.domain.values.facts.watermark import WatermarkFacts
 from photo_pipeline.domain.values.moderation import (
     WAITING,
     Flag,
@@ -44,7 +43,6 @@ from photo_pipeline.domain.values.moderation import (
     Verdict,
 )
 from photo_pipeline.domain.values.owners import UsageChange, usage_changes
-from photo_pipeline.domain.values.pictures.personal_watermark import shows_more
 from photo_pipeline.domain.values.search.terms import SearchTerms
 from photo_pipeline.domain.values.stage import KEYWORDS
 from photo_pipeline.domain.values.status import (
@@ -196,7 +194,7 @@ def stage_done(
     """Record the results of a stage, and that the photo now waits for *next_stage*.
 
     *moderation* is the verdict so far. Detection updates it, and the change is legal only while the
-    photo still has that verdict. *moves* is true for an animation. *blocklist_label* is the label
+    photo still has that verdict. *moves* is ``Photo.shows_frames``. *blocklist_label* is the label
     of a matching blocklist entry. *reports* are the photo's open reports, and *text_flags* the
     flags of its texts. *picture_texts_version* is that of the photo as the stage has read it.
     """
@@ -250,29 +248,6 @@ def stage_done(
         entry=TimelineEntry(
             at=at, type=EventType.STAGE_DONE, stage=stage, attempt=attempt, worker=worker
         ),
-    )
-
-
-def with_new_watermark(done: Change, photo: Photo, earlier_facts: Mapping[str, Any]) -> Change:
-    """Extend *done*, the result of ``watermark``, with the verdict on a user's new text or logo.
-
-    A single update then records the new pictures and holds them. *photo* has the new results.
-    """
-    before = photo.moderation
-    # A stored approval may lack a version, and its photo a record of the logo. Assume that the
-    # logo of such a photo is unchanged.
-    trusts_logo = bool(before and before.verdict is Verdict.APPROVED and before.version is None)
-    if not shows_more(WatermarkFacts(earlier_facts), photo.watermarking, trusts_logo=trusts_logo):
-        return done
-    after = verdicts.on_new_watermark(before, done.entry.at)
-    sets = {**done.sets, "moderation": dump_moderation(after)}
-    if photo.run > 1:
-        sets |= new_picture_fields(photo)
-    return replace(
-        done,
-        sets=sets,
-        expects=same_verdict(before),
-        purge=PurgeCause.TAKEDOWN if verdicts.begins_to_hold(before, after) else None,
     )
 
 
@@ -421,6 +396,7 @@ def same_verdict(moderation: Moderation | None) -> dict[str, Any]:
     return {
         "moderation.verdict": moderation and moderation.verdict,
         "moderation.at": moderation and moderation.at,
+        "moderation.version": moderation and moderation.version,
     }
 
 

@@ -79,6 +79,11 @@ def new_text_flags(photo: Photo, edited: Photo, presets: Iterable[Preset]) -> li
     return _flags([text for _, text in new_texts], checking_presets)
 
 
+def drawn_text_flags(texts: Iterable[str], preset: Preset) -> list[Flag]:
+    """Return the flags for which the gate of *preset* holds a watermark with these *texts*."""
+    return _flags(list(texts), [preset]) if _holds_for_texts(preset) else []
+
+
 def _holds_for_texts(preset: Preset) -> bool:
     return preset.gate is not Gate.OFF and checks_text(preset.stages)
 

@@ -18,6 +18,7 @@ from photo_pipeline.domain.presets.stored import review_stage_parameters, review
 from photo_pipeline.domain.rules.published_texts import text_flags
 from photo_pipeline.domain.rules.reports import Reports, open_reports, standing_decisions
 from photo_pipeline.domain.values.moderation import (
+    ANIMATION,
     BY_A_PERSON,
     FLAGGED,
     WAITING,
@@ -74,7 +75,7 @@ def on_run(
     if reuses_detection:  # detection will not run again, so judge its earlier results now
         facts = _findings(photo.model_copy(update={"preset": preset}))
         return after_detection(
-            initial, facts, at, moves=photo.moves, blocklist_label=blocklist_label
+            initial, facts, at, moves=photo.shows_frames, blocklist_label=blocklist_label
         )
     if photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
         return photo.moderation.model_copy(update={"gate": preset.gate})
@@ -124,7 +125,7 @@ def on_detection(
 ) -> Moderation | None:
     """Return the verdict that follows from the *facts* of ``detect`` and from the blocklist.
 
-    *moves* is true for an animation. *has_open_hold* is true if an open report asks for a hold.
+    *moves* is ``Photo.shows_frames``. *has_open_hold* is true if an open report asks for a hold.
     *flags* are those of the photo's texts.
     """
     if has_open_hold and only_lacks_check(before):
@@ -158,7 +159,7 @@ def on_edit(before: Moderation | None, at: datetime) -> Moderation | None:
 
 
 def on_flagged_texts(before: Moderation | None, flags: Sequence[Flag], at: datetime) -> Moderation:
-    """Return the verdict when an edit gives the photo texts that raise *flags*.
+    """Return the verdict when an edit or a watermark gives the photo texts that raise *flags*.
 
     The photo may lack a gate, because the current version of its preset checks edits too.
     """
@@ -184,11 +185,19 @@ def was_uncovered(photo: Photo) -> bool:
 
 
 def on_new_watermark(before: Moderation | None, at: datetime) -> Moderation | None:
-    """Return what remains of a verdict when the watermark shows a user's new text or logo."""
+    """Return what remains of a verdict when the watermark shows what no list can check."""
     if before is not None and before.verdict is Verdict.APPROVED:
         return for_review(before, _NEW_WATERMARK, at)
     if before is not None and before.verdict is Verdict.PASSED:
         return awaiting(before.gate)  # detection must pass the photo again
+    return before
+
+
+def on_new_frames(before: Moderation | None, at: datetime) -> Moderation | None:
+    """Return the verdict when an animation that had only stills gets a rendition with frames."""
+    if before and (before.released or _is_held_only_by_report(before)):
+        # A dismissal of the reports must not end this hold.
+        return for_review(before, ANIMATION, at).model_copy(update={"held_by_report": False})
     return before
 
 
@@ -204,7 +213,7 @@ def on_replacement(
     before = _with_open_hold(photo, new.moderation, at)
     initial = awaiting(new.preset.gate, before, blocklist_label=holding_label, at=at)
     return after_detection(
-        initial, _findings(new), at, moves=new.moves, blocklist_label=blocklist_label
+        initial, _findings(new), at, moves=new.shows_frames, blocklist_label=blocklist_label
     )
 
 
@@ -242,7 +251,7 @@ def _without_report(photo: Photo, held: Moderation, at: datetime) -> Moderation 
         return None if has_passed else awaiting(Gate.OFF, earlier or pending, at=at)
     if _awaits_detection(photo):
         return pending
-    detected = judged(pending, _findings(photo), at, moves=photo.moves)
+    detected = judged(pending, _findings(photo), at, moves=photo.shows_frames)
     is_unchanged = earlier is not None and detected == earlier.model_copy(update={"at": at})
     return earlier if is_unchanged else detected
 
@@ -368,7 +377,7 @@ def _without_decision(photo: Photo, blocklist_label: str | None, at: datetime) -
     before = photo.moderation or Moderation(gate=Gate.OFF)
     pending = Moderation(gate=before.gate)
     detected = judged(
-        pending, _findings(photo), at, moves=photo.moves, blocklist_label=blocklist_label
+        pending, _findings(photo), at, moves=photo.shows_frames, blocklist_label=blocklist_label
     )
     is_blocklisted = blocklist_label is not None
 
@@ -410,7 +419,9 @@ def _with_blocklist(photo: Photo, blocklist_label: str | None, at: datetime) -> 
         return photo.moderation
     initial = awaiting(photo.preset.gate, photo.moderation, blocklist_label=blocklist_label, at=at)
     facts = _findings(photo)
-    return after_detection(initial, facts, at, moves=photo.moves, blocklist_label=blocklist_label)
+    return after_detection(
+        initial, facts, at, moves=photo.shows_frames, blocklist_label=blocklist_label
+    )
 
 
 def on_recovery(

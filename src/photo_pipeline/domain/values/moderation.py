@@ -18,7 +18,7 @@ from typing import Any, Final, Literal
 
 from pydantic import BaseModel, Field, model_validator
 
-from photo_pipeline.domain.values.facts.detect import FLAGS, UNSAFE, DetectFacts, ReportName
+from photo_pipeline.domain.values.facts.detect import FLAGS, PAGES, UNSAFE, DetectFacts, ReportName
 
 
 class Gate(StrEnum):
@@ -46,6 +46,7 @@ WAITING: Final = (Verdict.REVIEW, Verdict.BLOCKED)  # Verdicts that put a photo 
 BY_A_PERSON: Final = (Verdict.APPROVED, Verdict.REJECTED)
 
 FLAGGED: Final = "flagged for review by detection"
+ANIMATION: Final = "detection checked only the first frame of the animation"
 _DOUBTFUL: Final = f"{FLAGGED}: the NSFW score reaches detect.review"
 _EVERY_PHOTO: Final = "the preset holds every photo for review"
 _NOT_RUN: Final = "detection did not run: "
@@ -133,7 +134,7 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
     version: str | None = Field(
         None,
         exclude_if=lambda version: version is None,
-        description="What the moderator judged: a hash of the original, the edit, and the texts "
+        description="What the decision applies to: a hash of the original, the edit, and the texts "
         "and logo that users put into the watermark. Missing unless a moderator has decided.",
     )
 
@@ -220,7 +221,7 @@ def after_hold(before: Moderation | None, at: datetime | None) -> Moderation:
 
 
 def after_texts(before: Moderation, flags: Sequence[Flag], at: datetime) -> Moderation:
-    """Return the verdict after an edit whose texts raise *flags*; it overrides an approval."""
+    """Return the verdict when new texts raise *flags*; it overrides an approval."""
     flagged = before.model_copy(update={"flags": _merged_flags(before.flags, flags)})
     if before.verdict in (Verdict.REJECTED, Verdict.BLOCKED) or blocklist_label_of(before):
         return flagged
@@ -310,9 +311,9 @@ def judged(
 ) -> Moderation:
     """Return the verdict after detection, from its *facts*; a moderator's decision stays valid.
 
-    A photo with a *blocklist_label* is held. An animation (*moves*) never passes, because detection
-    does not see all frames. The facts ``unchecked`` (parts that detection skipped) and ``flags``
-    also send a photo to review, but never block it.
+    A photo with a *blocklist_label* is held. A photo whose renditions show the frames of an
+    animation (*moves*) never passes, because detection does not see all frames. Parts that
+    detection has skipped and its ``flags`` also send a photo to review, but never block it.
     """
     detection = DetectFacts(facts)
     unsafe = detection.unsafe
@@ -343,7 +344,7 @@ def _is_incomplete(detection: DetectFacts, flags: Sequence[Flag], *, moves: bool
         return False
     if detection.unsafe is None:
         return True
-    if detection.unsafe["band"] != "ok" or moves or detection.unchecked:
+    if detection.unsafe["band"] != "ok" or moves or _skipped_parts(detection):
         return False
     # An unchecked flag of a detector that has run means too much text, which is a finding.
     has_run = [detection.report(_DETECTORS[flag.kind]).has_run for flag in flags]
@@ -360,9 +361,9 @@ def _verdict_from_score(
     view_note = f" (view: {unsafe['view']})" if unsafe and "view" in unsafe else ""
     match band:
         case "ok" if moves:
-            return Verdict.REVIEW, "detection checked only the first frame of the animation"
-        case "ok" if detection.unchecked:
-            return Verdict.REVIEW, f"detection did not check: {', '.join(detection.unchecked)}"
+            return Verdict.REVIEW, ANIMATION
+        case "ok" if parts := _skipped_parts(detection):
+            return Verdict.REVIEW, f"detection did not check: {', '.join(parts)}"
         case "ok":
             return Verdict.PASSED, None
         case "review":
@@ -374,6 +375,11 @@ def _verdict_from_score(
             return verdict, f"flagged as unsafe by detection{view_note}"
         case _:
             return Verdict.REVIEW, _NOT_RUN + (report.reason or "no unsafe detector")
+
+
+def _skipped_parts(detection: DetectFacts) -> list[str]:
+    """Return the unchecked parts that hold a photo. No rendition shows a further page."""
+    return [part for part in detection.unchecked if part != PAGES]
 
 
 def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str]:

@@ -7,7 +7,7 @@ import io
 import re
 import unicodedata
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import lru_cache
 from itertools import groupby
 from typing import Final, NamedTuple
@@ -16,6 +16,7 @@ from icu4py.breakers import CharacterBreaker
 from PIL import Image, ImageDraw, ImageFont, features
 from PIL.ImageFont import FreeTypeFont, Layout
 
+from photo_pipeline.domain.presets.placeholders import COPYRIGHT_SIGN
 from photo_pipeline.imaging.watermark import bidi
 from photo_pipeline.imaging.watermark.font_files import (
     Font,
@@ -71,6 +72,14 @@ def simplified(text: str, fonts: Sequence[str] = ()) -> str:
             text = re.sub(f"\u200d?{re.escape(char)}\u200d?", " ", text)  # with an emoji's joiners
     lines = (" ".join(line.split()) for line in text.split("\n"))
     return "\n".join(lines)
+
+
+def typed_and_drawn(values: Iterable[str]) -> Iterator[str]:
+    """Yield each value, and the forms in which a watermark shows it: without emoji, or also ©."""
+    for value in values:
+        yield value
+        yield simplified(value)
+        yield simplified(COPYRIGHT_SIGN.sub("", value))
 
 
 def _is_missing_emoji(cluster: str, fonts: Sequence[str]) -> bool:

@@ -97,7 +97,7 @@ class Attempt:
             renditions=photo.stages[stage].renditions,
             facts=photo.stages[stage].facts,
             next_stage=next_message.stage if next_message and not stays else None,
-            moves=photo.moves,
+            moves=photo.shows_frames,
             first_run=photo.run == 1,
             picture_texts_version=photo.picture_texts_version,
             attempt=self.current.attempt,

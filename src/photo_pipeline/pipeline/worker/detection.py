@@ -1,28 +1,32 @@
 """Add the effects of detection to an attempt: the photo's vector and its moderation verdict.
 
-Two stages can change the verdict: ``detect``, and ``watermark`` if it draws a user's new text or
-logo. ``detect`` also judges the photo's texts, outside its recipe. While these stages run, a
-moderator may decide, or a client may change a text. The worker's update then fails, and the worker
-computes the verdict again.
+``detect`` changes the verdict, and so does a stage whose pictures show something new
+(``new_content.py``). ``detect`` also judges the photo's texts, outside its recipe. While these
+stages run, a moderator may decide, or a client may change a text. The worker's update then fails,
+and the worker computes the verdict again.
 """
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
-from typing import NamedTuple, Self
+from typing import Final, NamedTuple, Self
 
 from photo_pipeline.domain.photo import DETECT, Photo
-from photo_pipeline.domain.rules.changes import Change, same_texts, with_new_watermark
-from photo_pipeline.domain.rules.published_texts import text_flags
+from photo_pipeline.domain.rules import new_content
+from photo_pipeline.domain.rules.changes import Change, after_edit, same_texts
+from photo_pipeline.domain.rules.published_texts import drawn_text_flags, text_flags
 from photo_pipeline.domain.rules.reports import open_reports
 from photo_pipeline.domain.rules.vectors import VECTOR_BYTES, expects_vector
 from photo_pipeline.domain.values.moderation import Moderation
-from photo_pipeline.domain.values.pictures.personal_watermark import WATERMARK
+from photo_pipeline.domain.values.pictures.personal_watermark import new_texts
 from photo_pipeline.domain.values.status import StageStatus
 from photo_pipeline.errors import UnexpectedError
+from photo_pipeline.imaging.watermark.lettering import typed_and_drawn
 from photo_pipeline.pipeline.worker.execution.stage_runner import Results, with_slot
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 from photo_pipeline.storage.vectors import Vectors, lacking_vectors
+
+_VERDICTS: Final = frozenset({"moderation", "before_hold"})
 
 
 class _FinishedStage(NamedTuple):
@@ -35,12 +39,13 @@ class _VerdictInputs(NamedTuple):
     """What a verdict depends on, and others may change during a run."""
 
     moderation: Moderation | None
+    before_hold: Moderation | None
     report_count: int
     texts_version: int
 
     @classmethod
     def of(cls, photo: Photo) -> Self:
-        return cls(photo.moderation, photo.report_count, photo.texts_version)
+        return cls(photo.moderation, photo.before_hold, photo.report_count, photo.texts_version)
 
 
 @dataclass(slots=True)
@@ -80,7 +85,8 @@ class PendingDetection:
         blocklist_label: str | None,
     ) -> None:
         """Compute the verdict after *stage*; *make_change* builds the change that ends it."""
-        if stage == DETECT or (stage == WATERMARK and not results.reused):
+        earlier = results.earlier
+        if stage == DETECT or (earlier and new_content.has_other_content(results.photo, earlier)):
             self._finished_stages.append(_FinishedStage(stage, results, make_change))
             self._judge(results.photo, blocklist_label)
 
@@ -99,7 +105,7 @@ class PendingDetection:
 
         Each stage sees the verdict of the stage before it.
         """
-        moderation = before.moderation
+        judged = before
         reports = open_reports(before)
         self._judged = _VerdictInputs.of(before)
         verdict_is_set = False
@@ -108,14 +114,13 @@ class PendingDetection:
                 # The results have the texts of the file, and *before* has those of clients.
                 flags = text_flags(before.model_copy(update={"stages": results.photo.stages}))
                 change = make_change(
-                    moderation=moderation,
+                    moderation=judged.moderation,
                     blocklist_label=blocklist_label,
                     reports=reports,
                     text_flags=flags,
                 )
             else:
-                photo = results.photo.model_copy(update={"moderation": moderation})
-                change = with_new_watermark(make_change(), photo, results.earlier_facts or {})
+                change = _with_content_verdict(make_change(), results, judged)
             # All changes form one update. Only the first change that sets a verdict can expect the
             # stored verdict; later changes build on a verdict that is not stored yet.
             if verdict_is_set:
@@ -123,8 +128,8 @@ class PendingDetection:
             if "moderation" in change.sets:
                 change = replace(change, expects={**change.expects, **same_texts(before)})
                 verdict_is_set = True
-                verdict = change.sets["moderation"]
-                moderation = verdict and Moderation.model_validate(verdict)
+                verdict_sets = {name: change.sets[name] for name in _VERDICTS & change.sets.keys()}
+                judged = after_edit(judged, verdict_sets)
             self._final_changes[stage] = change
 
     def with_verdicts(self, changes: Sequence[Change]) -> list[Change]:
@@ -138,6 +143,15 @@ class PendingDetection:
     def clear(self) -> None:
         self._finished_stages = []
         self._final_changes = {}
+
+
+def _with_content_verdict(done: Change, results: Results, judged: Photo) -> Change:
+    """Extend *done* with the verdict on what the *results* add, starting from that of *judged*."""
+    photo = results.photo.model_copy(update={name: getattr(judged, name) for name in _VERDICTS})
+    earlier = results.earlier or photo
+    texts = new_texts(earlier.watermarking, photo.watermarking)
+    flags = drawn_text_flags(typed_and_drawn(texts), photo.preset)
+    return new_content.with_verdict(done, photo, earlier, flags)
 
 
 async def store_vector(results: Results, vectors: Vectors) -> None:

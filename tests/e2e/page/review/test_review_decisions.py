@@ -174,7 +174,7 @@ async def test_review_reason_is_shown(held: PageService, page: Page) -> None:
         await page.reload()
         await expect(page.get_by_text(text, exact=True)).to_be_visible()
     for band, reason, text in (
-        ("ok", "detection did not check: pages", "could not check parts of the file"),
+        ("ok", "detection did not check: sensor", "could not check parts of the file"),
         ("ok", "edited after its approval", "It was edited after it was approved."),
         ("review", "flagged for review by detection (view: hdr)", "one such view (hdr) at 0.50"),
     ):

@@ -52,6 +52,7 @@ def _preset(text: str = "by {creator}", gate: str = "hold", **detect: Any) -> di
 PRESETS = {
     "gated": _preset(),
     "reworded": _preset("{creator}, {year}"),
+    "curated": _preset(review=0),
     "open": _preset(gate="off"),
     "codes": _preset(review_codes=True),
 }
@@ -138,8 +139,8 @@ def _logo(seed: int) -> Image.Image:
 
 
 @FUSED
-async def test_another_drawn_text_ends_an_approval(site: Site) -> None:
-    photo_id = await site.upload()
+async def test_another_drawn_text_ends_an_approval_if_every_photo_needs_one(site: Site) -> None:
+    photo_id = await site.upload("curated")
     await site.judge(photo_id, "approve")
     approved = await site.get(photo_id)
     assert approved.moderation.version == approved.version
@@ -153,7 +154,7 @@ async def test_another_drawn_text_ends_an_approval(site: Site) -> None:
 
 @FUSED
 async def test_an_approval_during_the_run_does_not_cover_its_new_text(site: Site) -> None:
-    photo_id = await site.upload()
+    photo_id = await site.upload("curated")
     await site.call("PATCH", f"/photos/{photo_id}", {"creator": "Cheap pills"}, run=False)
     run = site.world.executor.run
 
@@ -167,16 +168,9 @@ async def test_an_approval_during_the_run_does_not_cover_its_new_text(site: Site
     assert await site.verdict(photo_id) == "review"
 
 
-@FUSED
-async def test_a_passed_photo_passes_again_with_another_text(site: Site) -> None:
-    photo_id = await site.upload()
-    await site.change(photo_id, creator="Ada Lovelace")
-    assert await site.verdict(photo_id) == "passed"
-
-
 @pytest.mark.parametrize("by_earlier_release", [False, True])
 @pytest.mark.parametrize("has_logo", [False, True])
-async def test_only_what_users_supply_ends_an_approval(
+async def test_only_another_logo_ends_an_approval(
     site: Site, by_earlier_release: bool, has_logo: bool
 ) -> None:
     if has_logo:

@@ -137,13 +137,6 @@ async def test_new_metadata_keeps_the_verdict_and_the_stored_preset(
     assert stored["purge"]["waiting"]  # caches have the former pictures
 
 
-async def test_newly_drawn_text_ends_an_approval(site: TextSite) -> None:
-    await site.upload(preset="credited", creator="Ada")
-    await site.review("approve")
-    await site.edit(creator="Cheap pills")
-    assert (await site.verdict(), await site.is_served()) == ("review", False)
-
-
 async def test_run_counts_against_no_limit_of_runs(site: TextSite) -> None:
     await site.upload(preset="credited", creator="Adda")
     await site.send("PUT", "/owners/ada", json={"max_per_day": 1})

@@ -125,7 +125,7 @@ def rerun(
 def redraw(photo: Photo, blocklist_label: str | None, at: datetime) -> Change:
     """Return the change that makes the pictures of a finished *photo* anew, with its new texts.
 
-    The photo keeps its preset, so it also keeps its verdict, unless a watermark shows a new text.
+    The photo keeps its preset, so it also keeps its verdict; ``new_content.py`` has the exceptions.
     """
     change = rerun(
         photo,

@@ -23,6 +23,7 @@ NOT_WANTED: Final = "not wanted"
 DOUBTFUL_FACES: Final = "doubtful_faces"
 FINGERPRINTS: Final = "fingerprints"
 MAIN_VIEW: Final = "main"  # the ordinary picture, among the picture fingerprints
+PAGES: Final = "pages"  # further pictures of the file, among the unchecked parts
 FLAGS: Final = "flags"
 FLAGGED_LINES: Final = "flagged_lines"
 EXTRA_TAGS_MISSING: Final = "extra_tags_missing"

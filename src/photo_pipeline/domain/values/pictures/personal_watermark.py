@@ -24,31 +24,21 @@ def logo_digest(logo: str) -> str:
     return sha256(logo.encode()).hexdigest()[:32]
 
 
-def shows_more(before: WatermarkFacts, after: WatermarkFacts, *, trusts_logo: bool) -> bool:
-    """Return whether the watermark *after* shows a user's text or logo that *before* did not.
+def new_texts(before: WatermarkFacts, after: WatermarkFacts) -> list[str]:
+    """Return the users' texts that the watermark *after* shows, and *before* did not."""
+    if before.personal:
+        return [text for text in after.user_texts if text not in before.user_texts]
+    # It showed none, or its stored facts have only the complete texts.
+    complete_texts = [text for text in before.drawn_texts.values() if text]
+    return [text for text in after.user_texts if not any(text in each for each in complete_texts)]
 
-    Stored facts may have the complete text of a watermark, but neither its placeholders nor which
-    logo was drawn. With *trusts_logo*, such an unknown logo counts as unchanged.
+
+def has_new_logo(before: WatermarkFacts, after: WatermarkFacts, *, trusts_logo: bool) -> bool:
+    """Return whether the watermark *after* shows an owner's logo that *before* did not.
+
+    Stored facts may not say which logo was drawn. With *trusts_logo*, it counts as unchanged.
     """
-    lists_user_content = bool(before.personal)
-    if not lists_user_content:  # it showed none, or its facts do not list any
-        return _shows_more_than_drawn(before, after, trusts_logo=trusts_logo)
-    new_texts = set(after.user_texts) - set(before.user_texts)
-    has_new_logo = after.owner_logo not in (None, before.owner_logo)
-    return bool(new_texts) or has_new_logo
-
-
-def _shows_more_than_drawn(
-    before: WatermarkFacts, after: WatermarkFacts, *, trusts_logo: bool
-) -> bool:
-    """Compare like ``shows_more``, but only with the complete texts that *before* has drawn."""
-    drawn = before.drawn_texts.values()
-    complete_texts = [text or "" for text in drawn]
-    for text in after.user_texts:
-        was_drawn = any(text in complete for complete in complete_texts)
-        if not was_drawn:
-            return True
-    had_logo = None in drawn  # a watermark without a text is a logo
-    if trusts_logo and had_logo:
+    had_logo = None in before.drawn_texts.values()  # a watermark without a text is a logo
+    if trusts_logo and had_logo and not before.personal:
         return False
-    return after.owner_logo is not None
+    return after.owner_logo not in (None, before.owner_logo)

@@ -45,7 +45,7 @@ class Results:
     """The photo with the results of one more stage.
 
     ``pictures`` has the new files to store, by key. ``replaced`` has the keys of the files that
-    they replace. ``earlier_facts`` are the stage's facts from before it ran.
+    they replace. ``earlier`` is the photo from before the stage ran; None if it did not.
     """
 
     photo: Photo
@@ -53,7 +53,7 @@ class Results:
     replaced: frozenset[str] = frozenset()
     reused: bool = False
     vector: bytes | None = None
-    earlier_facts: Mapping[str, Any] | None = None
+    earlier: Photo | None = None
 
 
 class _PlannedStep(NamedTuple):
@@ -223,6 +223,7 @@ class StageRunner:
     def _results(self, photo: Photo, planned: _PlannedStep, output: Output) -> Results:
         step = planned.step
         name = step.stage
+        earlier = photo
         old_state = photo.stages[name]
         signer = usable(self.signer)
         recipe = self._recipe(photo, step, signer, planned.ingredients)
@@ -248,7 +249,7 @@ class StageRunner:
             pictures=new_files,
             replaced=old_keys.union(old_state.discarded).difference(new_files),
             vector=output.vector,
-            earlier_facts=old_state.facts,
+            earlier=earlier,
         )
 
 

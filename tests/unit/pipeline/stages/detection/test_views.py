@@ -225,8 +225,7 @@ def two_heif_pictures() -> bytes:
 
 
 def with_unknown_map() -> bytes:
-    second = hdr_photos.with_segment(save(small(portrait()), "JPEG"), hdr_photos.iso(version=9))
-    return save(small(decoy()), "JPEG", xmp=hdr_photos.xmp()) + second
+    return hdr_photos.with_unknown_map(small(decoy()), small(portrait()))
 
 
 @pytest.mark.usefixtures("red_is_unsafe")
@@ -240,13 +239,17 @@ def with_unknown_map() -> bytes:
         pytest.param(lambda: two_pictures("MPO"), None, id="JPEG preview"),
     ],
 )
-async def test_further_pictures_reach_no_rendition_and_only_previews_pass(
+async def test_further_pictures_reach_no_rendition_and_only_a_gain_map_holds(
     make: Callable[[], bytes], unchecked: str | None
 ) -> None:
     run = Run(make(), detectors=["unsafe"])
     moderation = await run.verdict()
-    assert moderation.verdict is (Verdict.REVIEW if unchecked else Verdict.PASSED)
-    assert unchecked is None or unchecked in str(moderation.reason)
+    assert run.photo.detection.unchecked == ([unchecked] if unchecked else ())
+    if unchecked == "gain_map":
+        assert moderation.verdict is Verdict.REVIEW
+        assert moderation.reason == "detection did not check: gain_map"
+    else:
+        assert moderation.verdict is Verdict.PASSED
     assert run.file("shown").count(b"\xff\xd8\xff") == 1
     with Image.open(io.BytesIO(run.file("shown"))) as shown:
         assert np.abs(np.asarray(shown, int) - np.asarray(small(decoy()))).mean() < 4
