@@ -1,5 +1,6 @@
 """The format of ZIP files, also where numbers need more than 32 bits."""
 
+import io
 import os
 import subprocess
 from datetime import UTC, datetime
@@ -134,6 +135,7 @@ def test_unpacked_time_is_right_in_every_time_zone(tmp_path: Path) -> None:
         ("2021-01-01T00:30:00+13:00", "2021-01-01T00:30:00+13:00"),
         ("2009-06-15T23:50:00", "2009-06-15T23:50:00+09:00"),
         ("1974-08-03T15:00:00+02:00", "1974-08-03T15:00:00+02:00"),
+        ("1962-08-03T15:00:00+02:00", "1980-01-01T00:00:00+09:00"),
         ("1890-01-01T00:00:00", "1980-01-01T00:00:00+09:00"),
     ],
 )
@@ -145,3 +147,11 @@ def test_unpacked_file_has_the_time_taken(tmp_path: Path, taken_at: str, unpacke
         ["unzip", "-q", path], cwd=tmp_path, env=os.environ | {"TZ": "JST-9"}, check=True
     )
     assert (tmp_path / "a.jpg").stat().st_mtime == datetime.fromisoformat(unpacked).timestamp()
+
+
+@pytest.mark.parametrize("taken_at", ["1962-08-03T15:00:00", "1969-12-31T23:59:59+00:00"])
+def test_time_before_1970_has_no_extended_timestamp(taken_at: str) -> None:
+    zipped = ZipWriter()
+    header = zipped.begin("a.jpg", datetime.fromisoformat(taken_at), size=0, crc=0)
+    (file,) = ZipFile(io.BytesIO(header + zipped.end())).infolist()
+    assert (file.extra, file.date_time[0]) == (b"", 1980)

@@ -71,12 +71,12 @@ class _FileTail(BytesIO):
 def _utc_time_field(at: datetime) -> bytes:
     """Return Info-ZIP's extra field with the time in UTC, because the DOS time has no zone.
 
-    The field covers the years 1901 to 2106.
+    The field covers the years 1970 to 2106. libarchive would read a negative time as a late one.
     """
     seconds = int(at.replace(tzinfo=at.tzinfo or UTC).timestamp())
     dos_time_suffices = at.tzinfo is None and at >= _FIRST_DOS_TIME
-    fits_32_bits = -(2**31) <= seconds <= _MAX_UINT32
+    fits_32_bits = 0 <= seconds <= _MAX_UINT32
     if dos_time_suffices or not fits_32_bits:
         return b""
-    data = pack("<BL", _HAS_MODIFIED_TIME, seconds & _MAX_UINT32)
+    data = pack("<BL", _HAS_MODIFIED_TIME, seconds)
     return pack("<HH", _EXTENDED_TIMESTAMP, len(data)) + data
