@@ -136,6 +136,7 @@ class Changes(TypedDict, total=False):
     taken_at: datetime | str | None
     folder: str | None
     private: bool
+    hidden_from_guests: Literal[False]
 
 
 class OwnerSettings(TypedDict, total=False):

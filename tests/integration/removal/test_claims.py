@@ -7,7 +7,7 @@ import pytest
 
 from photo_pipeline.backup.recovery.run import recover
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.rules.privacy import Privacy, hiding_claims
+from photo_pipeline.domain.rules.privacy import Privacy, hiding_claims, is_hidden_from_guests
 from photo_pipeline.domain.rules.removal.deletion_claims import deletion_claims
 from photo_pipeline.domain.rules.removal.trash import new_trash
 from photo_pipeline.domain.rules.runs.job import ActivePhoto, JobAction, JobState, StoredJob
@@ -146,6 +146,20 @@ async def test_claims_for_hiding_survive_a_restore(library: Library, backup_step
     assert await library.verify() == 0
     assert hiding_claims(await library.get(photo_id)).jobs == [jobs[1].ref, jobs[2].ref]
     assert (await add_job(library, "hide", photo_id)).id > jobs[2].id
+
+
+async def test_lost_job_with_a_reused_id_still_hides_from_guests(library: Library) -> None:
+    photo_id, other = await library.add(), await library.add()
+    backup = await library.snapshot()
+    lost = await run_job(library, "hide", photo_id)
+    await library.restore(backup)
+    assert (await add_job(library, "hide", other)).id == lost.id
+
+    await recover(library.settings, preset=None)
+
+    photo = await library.get(photo_id)
+    assert hiding_claims(photo).parties == (KEY,)
+    assert is_hidden_from_guests(photo)
 
 
 @pytest.mark.parametrize("backup_step", [0, 1, 2])

@@ -84,6 +84,7 @@ async def create_share(request: web.Request) -> web.Response:
         expires_at=now + timedelta(seconds=body.lifetime_s),
         issuer=caller.name,
         by_person=caller.person,
+        obeys_earlier_requests=True,
     )
     await stores.shares.add(share)
     # Ask only now: a ban that this check does not see will find the share, and remove it.
@@ -106,9 +107,9 @@ API_DOCS[create_share] = EndpointDoc(
     "Return a token that shows one folder of one owner, including later uploads. A browser sends "
     "it like a key, or as `?token=`. It opens only `GET /photos`, with the terms and fields of "
     "`view=visitor`. Other endpoints that need a scope return `403`.\n\n"
-    "A guest gets no photo that a `hide` job keeps private, and none that a request has hidden "
-    "since the share was made, even if it was private already. The URLs of a guest's pictures "
-    "work only while the share shows their photo.\n\n"
+    "A guest gets no photo with `hidden_from_guests`, and none that was made private since the "
+    "share was made. The URLs of a guest's pictures work only while the share shows their "
+    "photo.\n\n"
     "A share ends when it is closed or expires, when its owner is banned or erased, when the key "
     "that made it is removed, and with `recover`. Its token then gets `401`. A banned owner's "
     "folder cannot be shared (`403`).",

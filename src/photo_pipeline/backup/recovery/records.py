@@ -26,7 +26,7 @@ from photo_pipeline.domain.presets.combining import combinations
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.changes import Change, photo_edited, texts_replaced
 from photo_pipeline.domain.rules.preset_plans import Plans
-from photo_pipeline.domain.rules.privacy import privacy_changes
+from photo_pipeline.domain.rules.privacy import hiding_as_key, privacy_changes
 from photo_pipeline.domain.rules.removal import recovery_records
 from photo_pipeline.domain.rules.removal.blocklist import BasicHashes, BlocklistEntry
 from photo_pipeline.domain.rules.removal.deletion_claims import (
@@ -40,7 +40,7 @@ from photo_pipeline.domain.rules.removal.recovery_records import (
 )
 from photo_pipeline.domain.rules.removal.trash import undeleted
 from photo_pipeline.domain.rules.runs.reprocessing import PlannedPreset, rerun
-from photo_pipeline.domain.values.claims import JobRef
+from photo_pipeline.domain.values.claims import Claims, JobRef
 from photo_pipeline.domain.values.status import NOT_DELETED, TERMINAL, PhotoStatus
 from photo_pipeline.errors import MissingBlobError, UnknownJobError
 from photo_pipeline.runtime.text.user_input import printable
@@ -377,7 +377,9 @@ class RecordRecovery:
         reused = [job for job in details.jobs if await self._is_id_reused(job)]
         if not reused:
             return record
-        claims = details.claims and details.claims.as_key(reused)
+        hides = record.kind in (RecoveryRecordKind.RESTRICTED, RecoveryRecordKind.HIDDEN_AGAIN)
+        as_key = hiding_as_key if hides else Claims.as_key
+        claims = details.claims and as_key(details.claims, reused)
         details = details.model_copy(update={"job": None, "claims": claims})
         return record.model_copy(update={"details": details})
 

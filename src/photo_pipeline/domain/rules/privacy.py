@@ -2,14 +2,19 @@
 
 A photo is private while it has a claim in ``hidden_by``. The switch needs no run, so it acts at
 once and in any status. Only the functions here change it.
+
+The guests of a share get private photos. A job, or a request for a photo that is private already,
+hides the photo from them too.
 """
 
+from collections.abc import Collection
+from dataclasses import replace
 from datetime import datetime
 from typing import Any, NamedTuple
 
 from photo_pipeline.domain.photo import Photo, TimelineEntry
 from photo_pipeline.domain.rules.changes import Change, PurgeCause, claims_noted, same_claims
-from photo_pipeline.domain.values.claims import OWNER, Claim, Claims, only
+from photo_pipeline.domain.values.claims import OWNER, Claim, Claims, JobRef, only
 from photo_pipeline.domain.values.status import EventType
 
 
@@ -39,8 +44,29 @@ def hiding_claims(photo: Photo) -> Claims:
     """Return who wants *photo* hidden, also if its stored claims are missing or outdated."""
     privacy = privacy_of(photo)
     if photo.hidden_by and _privacy_for(photo.hidden_by) == privacy:
-        return photo.hidden_by
+        # Note it now, because stored claims may not show it after their next change.
+        is_hidden_again = _was_hidden_again(photo.hidden_by)
+        return photo.hidden_by.model_copy(update={"hidden_again": is_hidden_again})
     return implied_claims(privacy, photo.taken_down_at or photo.created_at)
+
+
+def _was_hidden_again(claims: Claims) -> bool:
+    """Return whether a request has hidden a private photo, also if stored claims do not say so.
+
+    They then have the requests of two parties, or a request that changed no party.
+    """
+    requests = [each for each in claims.against_guests if not each.job]
+    is_repeated = any(each.at > claims.changed_at for each in requests)
+    return claims.hidden_again or len(requests) > 1 or is_repeated
+
+
+def _hide_from_guests(claims: Claims) -> bool:
+    return any(each.job for each in claims.against_guests) or _was_hidden_again(claims)
+
+
+def is_hidden_from_guests(photo: Photo) -> bool:
+    """Return whether no new share would show *photo*."""
+    return photo.private and photo.hidden_by is not None and _hide_from_guests(photo.hidden_by)
 
 
 def requested_claims(photo: Photo, *, private: bool, by_owner: bool, at: datetime) -> Claims:
@@ -51,10 +77,28 @@ def requested_claims(photo: Photo, *, private: bool, by_owner: bool, at: datetim
     """
     claims = hiding_claims(photo)
     if private:
-        return claims.plus(Claim(at=at, by_owner=by_owner), at)
+        claims = claims.plus(Claim(at=at, by_owner=by_owner), at)
+        return claims.model_copy(update={"hidden_again": photo.private})
     if by_owner and not photo.private_by_owner:
         return claims
     return Claims(changed_at=at)
+
+
+def shown_to_guests(claims: Claims, *, by_owner: bool, at: datetime) -> Claims:
+    """Return *claims* after a request to give the photo back to guests. It stays private.
+
+    An owner's token may do that only if it could also publish the photo.
+    """
+    is_allowed = not by_owner or _privacy_for(claims).private_by_owner
+    if not is_allowed or not claims.against_guests:
+        return claims
+    return claims.model_copy(update={"hidden_again": False, "shown_to_guests_at": at})
+
+
+def hiding_as_key(claims: Claims, jobs: Collection[JobRef]) -> Claims:
+    """Turn the claims of these *jobs* into that of a key, which hides from guests as they did."""
+    is_hidden = claims.hidden_again or any(each.job in jobs for each in claims.against_guests)
+    return claims.as_key(jobs).model_copy(update={"hidden_again": is_hidden})
 
 
 def privacy_changes(photo: Photo, claims: Claims, *, at: datetime) -> list[Change]:
@@ -62,11 +106,14 @@ def privacy_changes(photo: Photo, claims: Claims, *, at: datetime) -> list[Chang
     before = hiding_claims(photo)
     if claims == before or not (claims.all or photo.private):
         return []
+    if _for_guests(claims) != _for_guests(before) and claims.changed_at == before.changed_at:
+        claims = claims.model_copy(update={"changed_at": at})  # it needs a recovery record
     privacy = _privacy_for(claims)
     sets: dict[str, Any] = privacy._asdict()
     sets["hidden_by"] = claims.model_dump() if claims.all else None
     if privacy == privacy_of(photo):
-        return [claims_noted(photo, sets, before, claims)]
+        is_visible = _hide_from_guests(claims) != is_hidden_from_guests(photo)
+        return [replace(claims_noted(photo, sets, before, claims), silent=not is_visible)]
     event_type = None
     if privacy.private != photo.private:
         event_type = EventType.PHOTO_HIDDEN if privacy.private else EventType.PHOTO_UNHIDDEN
@@ -82,10 +129,17 @@ def privacy_changes(photo: Photo, claims: Claims, *, at: datetime) -> list[Chang
     return [change]
 
 
+def _for_guests(claims: Claims) -> tuple[object, ...]:
+    """Return everything in *claims* that decides whether guests get the photo in a new share."""
+    return _hide_from_guests(claims), claims.hidden_again, claims.shown_to_guests_at
+
+
 def with_claims(photo: Photo, claims: Claims) -> Photo:
     """Return *photo* as a further change in the same update must see it."""
     return photo.model_copy(update=_privacy_for(claims)._asdict())
 
 
 def hides(change: Change) -> bool:
-    return change.sets.get("private") is True
+    """Return whether *change* hides a photo, and does not give it back to guests."""
+    claims = change.sets.get("hidden_by")
+    return claims is not None and bool(Claims.model_validate(claims).against_guests)

@@ -11,7 +11,7 @@ from collections.abc import Collection
 from datetime import datetime
 from typing import Final, Self
 
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
 OWNER: Final = "owner"
 KEY: Final = "key"
@@ -58,11 +58,22 @@ class Claims(BaseModel, frozen=True, extra="ignore"):
     """The claims for hiding a photo, or those for deleting it, oldest first.
 
     ``changed_at`` is when a party last came or went, and the time of the recovery record that has
-    these claims. A repeated request needs no record, so it does not count.
+    these claims. A repeated request needs no record, so it does not count, unless it changes what
+    the guests of shares get.
     """
 
     all: tuple[Claim, ...] = ()
     changed_at: datetime
+    hidden_again: bool = Field(default=False, exclude_if=lambda again: not again)
+    """A request has hidden the photo although it was private. Stored claims may not say so."""
+    shown_to_guests_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    """The claims up to this time keep the photo private, but not from guests."""
+
+    @property
+    def against_guests(self) -> list[Claim]:
+        """The claims that may keep the photo from the guests of a share."""
+        shown_at = self.shown_to_guests_at
+        return [each for each in self.all if shown_at is None or each.at > shown_at]
 
     @property
     def parties(self) -> tuple[str, ...]:

@@ -28,6 +28,7 @@ from photo_pipeline.domain.presets.visibility import (
     Access,
     Restriction,
 )
+from photo_pipeline.domain.rules.privacy import is_hidden_from_guests
 from photo_pipeline.domain.rules.removal.trash import as_if_restored, thumbnail_of
 from photo_pipeline.domain.rules.reports import open_reports
 from photo_pipeline.domain.rules.sizes.on_demand import srcset_sizes
@@ -288,6 +289,12 @@ class StatusDocument(_Document):
     preset: str = Field(description="The name of the preset.")
     preset_version: str = Field(description=VERSION_MEANS)
     private: bool = Field(default=False, description=PRIVATE_MEANS)
+    hidden_from_guests: bool = Field(
+        default=False,
+        exclude_if=lambda is_hidden: not is_hidden,
+        description="True if shares leave the photo out, because a job has hidden it, or a request "
+        "while it was private already. Missing otherwise.",
+    )
     public: bool = Field(default=False, description=PUBLIC_MEANS)
     edit: PhotoEdit | None = Field(
         None,
@@ -545,6 +552,7 @@ def status_document(
         "waits_for": "other photos" if photo.background else None,
         "preset": restored.preset.name,
         "preset_version": restored.preset.version,
+        "hidden_from_guests": is_hidden_from_guests(photo),
         "public": photo.public,
         "edit": edit.uncovered().or_none(),
         "cover": edit.visible_cover if edit.cover else None,

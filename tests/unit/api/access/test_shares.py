@@ -20,6 +20,11 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.rules.removal.recovery_records import (
+    RecoveryRecordKind,
+    latest,
+    recovery_records_of,
+)
 from photo_pipeline.domain.values.pictures.content_credentials import Credentials
 from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.runtime.urls.public_url import PublicUrl
@@ -349,15 +354,126 @@ async def test_gate_keeps_a_photo_from_guests_until_it_is_approved(studio: Studi
     assert await studio.anybody.status(await guest.url(photo_id)) == 200
 
 
-@pytest.mark.parametrize("private", ["true", "false"])
-async def test_new_share_shows_what_a_request_has_hidden(studio: Studio, private: str) -> None:
-    photo_id = await studio.upload(private=private)
+async def switch(caller: Caller, photo_id: str, **body: bool) -> tuple[Any, str | None]:
+    """Return the status document after a change, and the fields that were ignored."""
+    async with caller.request("PATCH", f"/photos/{photo_id}", json=body) as response:
+        assert response.status == 200
+        return await response.json(), response.headers.get("Ignored-Parameters")
+
+
+async def test_photo_that_was_made_private_reaches_later_shares(studio: Studio) -> None:
+    photo_id = await studio.upload(private="false")
     guest = await studio.share()
-    owner = await studio.key.token("ada")
-    await owner.json(f"/photos/{photo_id}", "PATCH", json={"private": True})
-    assert await guest.photos() == {}
+    document, _ = await switch(studio.key, photo_id, private=True)
+    assert "hidden_from_guests" not in document
     assert (await (await studio.share()).photos()).keys() == {photo_id}
     assert await guest.photos() == {}
+
+    await switch(studio.key, photo_id, hidden_from_guests=False)
+    assert (await guest.photos()).keys() == {photo_id}
+
+
+@pytest.mark.parametrize("by_owner", [True, False], ids=["owner", "key"])
+async def test_hidden_proof_does_not_return_with_the_next_share(
+    studio: Studio, by_owner: bool
+) -> None:
+    photo_id = await studio.upload()
+    guest = await studio.share()
+    revision = (await studio.site.world.photos.get(photo_id)).revision
+    caller = await studio.key.token("ada") if by_owner else studio.key
+
+    document, _ = await switch(caller, photo_id, private=True)
+    for folder in ("elsewhere", FOLDER):
+        await studio.send("PATCH", f"/photos/{photo_id}", {"folder": folder})
+
+    later = await studio.share()
+    assert await guest.photos() == await later.photos() == {}
+    assert (document["hidden_from_guests"], document["revision"]) == (True, revision + 1)
+    order = {"share": later.id, "photos": {"ids": [photo_id]}}
+    assert (await studio.key.json("/downloads", "POST", 404, json=order))["code"] == "unknown_photo"
+
+    document, ignored = await switch(studio.key, photo_id, hidden_from_guests=False)
+    assert (document["private"], document["public"], ignored) == (True, False, None)
+    assert "hidden_from_guests" not in document
+    assert (await guest.photos()).keys() == (await later.photos()).keys() == {photo_id}
+    await switch(caller, photo_id, private=True)
+    assert await (await studio.share()).photos() == {}
+
+
+async def test_way_back_to_guests_has_the_permissions_of_publishing(studio: Studio) -> None:
+    owner = await studio.key.token("ada")
+    photo_id = await studio.upload(private="false")
+
+    async def is_shown_again(caller: Caller) -> bool:
+        document, ignored = await switch(caller, photo_id, hidden_from_guests=False)
+        assert document["private"]
+        assert ignored == ("hidden_from_guests" if "hidden_from_guests" in document else None)
+        return ignored is None
+
+    for _ in range(2):
+        await switch(owner, photo_id, private=True)
+    assert not await is_shown_again(await studio.key.token("ada", private=True))
+    assert await is_shown_again(owner)
+    assert (await studio.site.world.photos.get(photo_id)).user_changes == 1  # so it has a limit
+    await switch(studio.key, photo_id, private=True)
+    assert not await is_shown_again(owner)
+    await studio.send("PUT", "/owners/ada", {"max_per_day": 0})
+    assert not await is_shown_again(studio.key)
+
+
+async def test_one_request_keeps_a_proof_private_and_shown(studio: Studio) -> None:
+    photo_id = await studio.upload()
+    guest = await studio.share()
+    document, _ = await switch(studio.key, photo_id, private=True, hidden_from_guests=False)
+    assert document["private"]
+    assert (await guest.photos()).keys() == {photo_id}
+    body = {"hidden_from_guests": True}
+    assert await studio.key.status(f"/photos/{photo_id}", "PATCH", json=body) == 400
+
+
+async def test_hiding_from_guests_lasts_through_the_trash_and_an_undone_job(studio: Studio) -> None:
+    photo_id = await studio.upload()
+    job = await studio.key.start_job("hide", {"owner": "ada"})
+    await studio.settle()
+    await studio.send("DELETE", f"/photos/{photo_id}")
+    await switch(studio.key, photo_id, private=True)
+    await studio.send("POST", f"/photos/{photo_id}/restore")
+    await studio.key.start_job("unhide", {"hidden_by_job": job["id"]})
+    await studio.settle()
+    assert await (await studio.share()).photos() == {}
+
+
+async def test_hiding_from_guests_and_its_end_get_recovery_records(studio: Studio) -> None:
+    photo_id = await studio.upload()
+    photos = studio.site.world.photos
+    recorded = AsyncMock()
+    photos.on_takedown(recorded)
+
+    for body in ({"private": True}, {"hidden_from_guests": False}):
+        await switch(studio.key, photo_id, **body)
+
+    hidden, shown = (
+        latest(recovery_records_of(call.args[0]), RecoveryRecordKind.HIDDEN_AGAIN)
+        for call in recorded.await_args_list
+    )
+    assert hidden.at < shown.at
+    assert (hidden.details.claims.hidden_again, shown.details.claims.against_guests) == (True, [])
+
+
+async def test_stored_share_keeps_a_photo_that_was_hidden_before_it(studio: Studio) -> None:
+    photo_id = await studio.upload()
+    with studio.site.world.photos.editing(photo_id) as document:  # a repetition without its mark
+        document["hidden_by"]["all"][0]["at"] += timedelta(milliseconds=1)
+    stored = await studio.share()
+    shares = studio.site.world.photos.database["shares"]
+    await shares.update_many({}, {"$unset": {"obeys_earlier_requests": True}})
+    job = await studio.key.start_job("hide", {"owner": "ada"})
+    await studio.settle()
+    await studio.key.start_job("unhide", {"hidden_by_job": job["id"]})
+    await studio.settle()
+
+    assert (await stored.photos()).keys() == {photo_id}
+    assert await (await studio.share()).photos() == {}
 
 
 async def test_no_share_shows_what_a_job_keeps_private(studio: Studio) -> None:

@@ -111,6 +111,7 @@ OPERATIONS = {
     "owner corrects the creator": [patch("owner", creator="Ada", caption=None)],
     "owner hides, publishes": [patch("owner", private=True), patch("owner", private=False)],
     "key saves a listing": [patch("key", private=False, caption="Sold", metadata={"id": 7})],
+    "key shows to guests": [patch("key", hidden_from_guests=False)],
     "key transfers": [patch("key", owner="new {owner}")],
     "key transfers and publishes": [patch("key", owner="new {owner}", private=False)],
     "owner moves the focal point": [patch("owner", focal_point=[0.2, 0.2])],
@@ -299,7 +300,7 @@ FIELDS = {
     Edits: (
         # All texts that visitors read pass the same check as the caption.
         """private owner edit focal_point alt_text title headline caption keywords creator
-        copyright""",
+        copyright hidden_from_guests""",
         "credit usage_terms taken_at folder metadata",
     ),
     ReviewBody: ("verdict known copies preserve_until", "by reason statement"),

@@ -27,7 +27,16 @@ FACTS = Path(photo_pipeline.__file__).parent / "web/page/views/review/facts.js"
 
 FREE_TEXTS = set(EDITABLE) - {TAKEN_AT}  # the API accepts only a time there
 SHOWN_ELSEWHERE = {"filename", "folder", "metadata", "sidecar"}  # a sidecar fills the other texts
-NO_TEXTS = {"background", "private", "edit", "focal_point", "preset", "batch", TAKEN_AT}
+NO_TEXTS = {
+    "background",
+    "private",
+    "hidden_from_guests",
+    "edit",
+    "focal_point",
+    "preset",
+    "batch",
+    TAKEN_AT,
+}
 
 
 def test_web_ui_lists_every_writable_text() -> None:

@@ -19,6 +19,7 @@ WRITABLE: Final = frozenset(
         "folder",
         "background",
         "private",
+        "hidden_from_guests",
         "sidecar",
         "edit",
         "focal_point",

@@ -31,8 +31,8 @@ _CHANGE: Final = "type revision at stage attempt error"
 
 FIELDS: Final[Mapping[str, str]] = {
     "StatusDocument": f"{_PHOTO} waits_for sha256 edit cover original_size camera details "
-    "stages detection facts timeline replacement",
-    "PhotoSummary": f"{_PHOTO} stage labels tags score",
+    "stages detection facts timeline replacement hidden_from_guests",
+    "PhotoSummary": f"{_PHOTO} stage labels tags score takedown",
     "VisitorPhoto": "id filename width height renditions srcset srcset_auto picture_version "
     "placeholder alt_text title headline caption keywords creator copyright taken_at tags camera "
     "score",

@@ -2,7 +2,8 @@
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Annotated, Any, Final, Self
+from datetime import datetime
+from typing import Annotated, Any, Final, Literal, Self
 
 import structlog
 from aiohttp import web
@@ -33,8 +34,15 @@ from photo_pipeline.api.uploading import fields
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
 from photo_pipeline.domain.rules.changes import Change, after_edit, has_edits, photo_edited
-from photo_pipeline.domain.rules.privacy import privacy_changes, requested_claims, with_claims
+from photo_pipeline.domain.rules.privacy import (
+    hiding_claims,
+    privacy_changes,
+    requested_claims,
+    shown_to_guests,
+    with_claims,
+)
 from photo_pipeline.domain.rules.removal.recovery_records import decision_time
+from photo_pipeline.domain.values.claims import Claims
 from photo_pipeline.domain.values.owners import OwnerId
 from photo_pipeline.domain.values.texts.fields import EDITABLE, EDITABLE_DETAILS, PLAIN
 from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH
@@ -47,6 +55,7 @@ from photo_pipeline.storage.upload_records import update_upload_record
 log = structlog.get_logger()
 
 _IGNORED: Final = "Ignored-Parameters"
+_SWITCHES: Final = frozenset({"private", "hidden_from_guests"})
 
 _METADATA_BYTES: Final = 6 * fields.FIELD_BYTES  # a JSON escape turns one byte into at most 6
 _TEXTS: Final = (*PLAIN, *EDITABLE_DETAILS)
@@ -99,9 +108,15 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
     )
     private: bool = Field(
         default=False,
-        description="True hides the photo at once, in any status. False publishes it as far as its "
-        "preset and its verdict allow. A token's false is ignored if a key or a job has hidden the "
-        "photo. Every false is ignored while the owner is banned.",
+        description="True hides the photo at once, in any status. If it is private already, true "
+        "also hides it from the guests of every share. False publishes it as far as its preset and "
+        "its verdict allow. A token's false is ignored if a key or a job has hidden the photo. "
+        "Every false is ignored while the owner is banned.",
+    )
+    hidden_from_guests: Literal[False] = Field(
+        default=False,
+        description="False gives a hidden photo back to the guests of shares, and keeps it "
+        "private. It is ignored whenever `private: false` would be.",
     )
 
     def merged_into(self, photo: Photo) -> Self:
@@ -168,9 +183,7 @@ async def edit_photo(request: web.Request) -> web.Response:
     if "owner" in body.model_fields_set and Scope.OPERATE not in caller_of(request).scopes:
         raise errors.MissingScopeError("changing the owner needs the scope operate")
     user = current_end_user()
-    private = _wanted_private(body, user)
-    is_users_choice = user is not None and not user.fixed.get("private")
-    only_switches = body.model_fields_set == {"private"}
+    only_switches = bool(body.model_fields_set) and body.model_fields_set <= _SWITCHES
     sent_body = body
     body, unwritable = writable_part(body, user)
     is_merge_patch = request.content_type == MERGE_PATCH
@@ -185,12 +198,10 @@ async def edit_photo(request: web.Request) -> web.Response:
         nonlocal run_start
         require_match(request, photo.existing())
         new_values = body.merged_into(photo).values() if is_merge_patch else sent_values
-        changes = []
-        if private is not None and (private or await _may_publish(photo, body, services)):
-            at = decision_time(photo)
-            claims = requested_claims(photo, private=private, by_owner=is_users_choice, at=at)
-            changes = [change.made_by(actor) for change in privacy_changes(photo, claims, at=at)]
-            photo = with_claims(photo, claims)
+        at = decision_time(photo)
+        claims = await _wanted_claims(photo, sent_body, user, services, at=at)
+        changes = [change.made_by(actor) for change in privacy_changes(photo, claims, at=at)]
+        photo = with_claims(photo, claims)
         preset = current_preset(services.plans.presets, photo)
         at = decision_time(photo)
         edit = photo_edited(photo, new_values, current_preset=preset, by=actor.name, at=at)
@@ -225,6 +236,22 @@ async def edit_photo(request: web.Request) -> web.Response:
     return response
 
 
+async def _wanted_claims(
+    photo: Photo, sent: Edits, user: EndUser | None, services: Services, *, at: datetime
+) -> Claims:
+    """Return who wants *photo* hidden after the switches that the client has *sent*."""
+    claims = hiding_claims(photo)
+    is_fixed_private = user is not None and bool(user.fixed.get("private"))
+    by_owner = user is not None and not is_fixed_private
+    private = _wanted_private(sent, user)
+    if private is not None and (private or await _may_publish(photo, sent, services)):
+        claims = requested_claims(photo, private=private, by_owner=by_owner, at=at)
+    shows_to_guests = "hidden_from_guests" in sent.model_fields_set and not is_fixed_private
+    if shows_to_guests and await _may_publish(photo, sent, services):
+        claims = shown_to_guests(claims, by_owner=by_owner, at=at)
+    return claims
+
+
 async def _may_publish(photo: Photo, body: Edits, services: Services) -> bool:
     """Return whether ``private`` may end: not while the present or the next owner is banned."""
     owners = services.all_stores.owners
@@ -244,6 +271,8 @@ def _ignored_names(sent: Edits, unwritable: Iterable[str], photo: Photo) -> list
     names = set(unwritable) - {"private"}
     if "private" in sent.model_fields_set and sent.private != photo.private:
         names.add("private")
+    if "hidden_from_guests" in sent.model_fields_set and hiding_claims(photo).against_guests:
+        names.add("hidden_from_guests")
     return sorted(names)
 
 
@@ -288,7 +317,7 @@ API_DOCS[edit_photo] = EndpointDoc(
     "instead (RFC 7396): other keys stay, and `null` removes a key.\n\n"
     "`private` needs no worker: the next request for a picture obeys it, and caches are purged. No "
     "limit refuses a request that only hides the photo. A photo in the trash takes a request with "
-    "no other field.\n\n"
+    "no other fields than `private` and `hidden_from_guests`.\n\n"
     f"{picture_edits.PICTURE_EDITS_MEAN}\n\n"
     "A change of a text, the folder, `metadata` or the owner publishes `photo.edited`, and a "
     "change of `private` publishes `photo.hidden` or `photo.unhidden`. A request is applied "
