@@ -120,6 +120,16 @@ class OverloadedError(RetryableError):
     retry_after_s = 2  # most uploads take a second or two
 
 
+class DownloadNotReadyError(RetryableError):
+    """A photo of this download is being processed or checked, so the ZIP file would not be whole.
+
+    Remedy: Retry after `Retry-After`. If that does not help, `POST /downloads` for the same photos
+    says which one waits for a moderator or has failed.
+    """
+
+    retry_after_s = 10
+
+
 class UploadInProgressError(RetryableError, http_status=409):
     """Another upload to this URL is still in progress.
 
@@ -643,7 +653,8 @@ class JobEndedError(PermanentError, http_status=409):
 class NotReadyError(PermanentError, http_status=409):
     """The rendition is not ready yet.
 
-    Remedy: Wait for the outcome with `GET /status/{id}?wait=30`.
+    Remedy: Wait for the outcome with `GET /status/{id}?wait=30`. For a download, `detail` names the
+    photos, and what each waits for.
     """
 
 
@@ -739,9 +750,10 @@ class FieldTooLargeError(BadInputError):
 
 
 class PreconditionFailedError(BadInputError, http_status=412):
-    """The file or revision does not match If-Match, or Tus-Resumable is not 1.0.0.
+    """If-Match does not match, a download cannot resume, or Tus-Resumable is not 1.0.0.
 
-    Remedy: Read the resource again, and retry with its current `ETag`.
+    Remedy: Read the resource again, and retry with its current `ETag`. For a download link, delete
+    the partial file and begin again.
     """
 
 

@@ -7,7 +7,7 @@ The model keeps every accepted request, and replays them. Two promises follow fr
 """
 
 from collections.abc import Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import count
 from typing import NamedTuple
 
@@ -30,6 +30,7 @@ class Request(NamedTuple):
     revokes: bool = False
     series: int = 0  # a job and its repetitions share the time of the first
     may_be_lost: bool = False  # it is a repetition, and newer than a backup that was restored
+    is_second: bool = False  # another request stood when it came
 
     def repeats(self, other: Request) -> bool:
         if self.series != other.series or self.at <= other.at:
@@ -47,6 +48,7 @@ class History:
     """The accepted requests for one photo, in the order in which they have reached it."""
 
     requests: tuple[Request, ...] = ()
+    shown_to_guests_at: int = 0  # the hidings up to this time do not count for guests
 
     @property
     def standing(self) -> list[Request]:
@@ -70,15 +72,29 @@ class History:
         repetitions = self.repetitions
         return {each.party for each in self.standing if each not in repetitions}
 
+    @property
+    def against_guests(self) -> list[Request]:
+        return [each for each in self.standing if each.at > self.shown_to_guests_at]
+
+    @property
+    def hides_from_guests(self) -> bool:
+        """Whether a job hides the photo, or a request that found it private."""
+        return any(each.is_second or each.party not in (KEY, OWNER) for each in self.against_guests)
+
+    def shown_to_guests(self) -> History:
+        return replace(self, shown_to_guests_at=now())
+
     def plus(self, request: Request) -> History:
-        return History((*self.requests, request))
+        if not self.standing:
+            return History((*self.requests, request))
+        return replace(self, requests=(*self.requests, request._replace(is_second=True)))
 
     def revoked(self, party: str, at: int | None = None) -> History:
         return self.plus(Request(party, at or now(), revokes=True))
 
     def without(self, times: Collection[int]) -> History:
         """Return the history of a twin that never got the requests with these *times*."""
-        return History(tuple(each for each in self.requests if each.at not in times))
+        return replace(self, requests=tuple(each for each in self.requests if each.at not in times))
 
     def after_restore(self, saved: History) -> History:
         """Return the history after the restore of a backup that has *saved*.
@@ -89,7 +105,7 @@ class History:
         requests = [
             each._replace(may_be_lost=True) if each in doubtful else each for each in self.requests
         ]
-        return History(tuple(requests))
+        return replace(self, requests=tuple(requests))
 
     def variants(self) -> list[History]:
         """Return the histories that the service may know."""

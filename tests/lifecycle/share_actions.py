@@ -1,6 +1,7 @@
 """Shares, and the checks of their lists, their download links and all their picture URLs.
 
-The promise: a guest never gets more than the share shows now, and nothing once it has ended.
+The promise: a guest never gets more than the share shows now, and nothing once it has ended. A
+download lacks only the photos that were taken down.
 """
 
 import io
@@ -11,7 +12,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
 from lifecycle.checks import COMPLAINT, REASON, STATEMENT
-from lifecycle.drawing import at_most_every, owners, photos
+from lifecycle.drawing import at_most_every, callers, owners, photos
 from lifecycle.model import BACK_END, CLEAN, EDITS, VISITOR, Photo
 from lifecycle.pictures import is_grey, read_quadrants
 from lifecycle.share_model import GUEST, SHOOT, Share
@@ -52,10 +53,50 @@ class ShareActions:
             if not share.delivers(photo):
                 body = {"share": share.id, "photos": {"ids": [photo.id]}}
                 refusal = self.service.request(BACK_END, "POST", "/downloads", json=body)
-                assert refusal.status == (403 if share.lists(photo) else 404), f"{refusal}: {photo}"
+                assert refusal.status == share.refusal(photo), f"{refusal}: {photo}"
+        self._check_order_of_all(share)
         if share.ordered:
             body = {"share": share.id, "photos": {"ids": [photo.id for photo in share.ordered]}}
             share.link = self.service.call(BACK_END, "POST", "/downloads", json=body)["url"]
+
+    def _check_order_of_all(self, share: Share) -> None:
+        """A link for the whole share has all its photos, or is refused."""
+        reached = [photo for photo in self.library.living if share.reaches(photo)]
+        if any(photo.running for photo in reached):
+            return
+        body = {"share": share.id, "photos": {}, "all": True}
+        response = self.service.request(BACK_END, "POST", "/downloads", json=body)
+        refusals = {share.refusal(photo) for photo in reached if not share.delivers(photo)} - {404}
+        assert response.status in (refusals or {201 if share.ordered else 404}), response
+        assert response.status != 201 or response.json()["photos"] == len(share.ordered), response
+
+    @precondition(lambda self: self.shares and self.library.living)
+    @rule(number=photos, caller=callers)
+    @at_most_every(10)
+    def hide_and_share_again(self, number: int, caller: str) -> None:
+        """Hide a photo of the latest share, and make the next share of its folder."""
+        share = self.shares[-1]
+        listed = [photo for photo in self.library.living if share.lists(photo)]
+        if listed and share.owner in self.owners:
+            self.send_hiding(listed[number % len(listed)], caller)
+            self.share(owner=self.owners.index(share.owner))
+
+    @precondition(lambda self: self.shares and self.library.living)
+    @rule(number=photos, caller=callers)
+    @at_most_every(8)
+    def show_to_guests(self, number: int, caller: str) -> None:
+        photo = self.pick_private(number)
+        caller = self.name_caller(caller, photo)
+        is_accepted = self.send(
+            caller, "PATCH", "/photos/{}", photo, reaches_trash=True, hidden_from_guests=False
+        )
+        may_publish = caller == BACK_END or (
+            photo.owner_may_publish and caller not in self.confined
+        )
+        if is_accepted and may_publish and photo.hidings.against_guests:
+            photo.hidings = photo.hidings.shown_to_guests()
+        self.check.photo(photo)
+        self.check_shares()
 
     @precondition(lambda self: self.shares and self.library.living)
     @rule(number=photos)
@@ -134,6 +175,11 @@ class ShareActions:
         if not share.link or any(photo.running and share.reaches(photo) for photo in share.ordered):
             return
         response = self.service.request(VISITOR, "GET", share.link)
+        waiting = [photo for photo in share.ordered if share.awaits_review(photo)]
+        if waiting and response.status == 503:
+            return
+        for photo in waiting:  # only the hold of a report takes a photo out silently
+            assert photo.is_held, f"{share} lacks {photo}"
         delivered = [photo for photo in share.ordered if share.delivers(photo)]
         assert response.status == (200 if delivered else 404), f"{share}: {response}"
         if not delivered:

@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass, field
 
-from lifecycle.history import KEY, OWNER, now
-from lifecycle.model import CLEAN, ORIGINAL, SECOND_SIZE, VISITOR, Photo
+from lifecycle.history import now
+from lifecycle.model import CLEAN, ORIGINAL, SECOND_SIZE, VISITOR, WAITING, Photo
 
 SHOOT = "shoot"  # the folder of all shares
 GUEST = "guest"
@@ -29,9 +29,13 @@ class Share:
         if self.view != GUEST:
             return not photo.private
         since = max(self.created_at, photo.uploaded_at)
-        return all(
-            each.party in (KEY, OWNER) and each.at < since for each in photo.hidings.standing
-        )
+        is_hidden_since = any(each.at > since for each in photo.hidings.against_guests)
+        return not is_hidden_since and not photo.hidings.hides_from_guests
+
+    def awaits_review(self, photo: Photo) -> bool:
+        """Return whether no download link can be made for *photo* until a moderator decides."""
+        is_for_view = self.view == GUEST or not photo.needs_key
+        return self.reaches(photo) and is_for_view and photo.verdict in WAITING
 
     def shows(self, photo: Photo, picture: str) -> bool:
         if not self.reaches(photo):
@@ -48,6 +52,12 @@ class Share:
 
     def delivers(self, photo: Photo) -> bool:
         return self.lists(photo) and not photo.rules.withholds_clean
+
+    def refusal(self, photo: Photo) -> int:
+        """Return the status of a request for a link to *photo*, which the share cannot deliver."""
+        if self.awaits_review(photo):
+            return 409
+        return 403 if self.lists(photo) else 404
 
     def names(self, photo: Photo) -> bool:
         """Return whether the share's list and its download have the file name of *photo*."""

@@ -27,9 +27,27 @@ def test_guest_follows_a_private_photo_through_its_takedowns(life):
     life.hide(number=2, caller=BACK_END)
     life.transfer(number=0)
     life.share(owner=0)
-    assert listed(life) == [[], [], [2]]
+    assert listed(life) == [[], [], []]
+    life.show_to_guests(number=0, caller="owner")
+    assert listed(life) == [[], [], []]
+    life.show_to_guests(number=0, caller=BACK_END)
+    assert listed(life) == [[2], [], [2]]
     life.switch_by_job(number=2, action="hide")
     assert listed(life) == [[], [], []]
+
+
+def test_hiding_from_guests_outlasts_shares_and_a_restore(life):
+    life.hide(number=0, caller="owner")
+    life.share(owner=0)
+    assert listed(life) == [[0]]
+    life.back_up(delete=True)
+    life.hide_and_share_again(number=0, caller="owner")
+    assert listed(life) == [[], []]
+    life.restore()
+    life.share(owner=0)
+    assert listed(life) == [[], [], []]
+    life.show_to_guests(number=0, caller="owner")
+    assert listed(life) == [[], [], [0]]
 
 
 def test_no_share_outlasts_a_ban_or_a_restore(life):

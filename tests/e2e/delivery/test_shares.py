@@ -118,10 +118,10 @@ class Guest:
             self.download_link, allow_redirects=False
         )
 
-    async def has_photo(self) -> bool:
+    async def has_photo(self, *, refusal: int = 404) -> bool:
         listed = (await self.browser.json("/photos"))["items"]
         assert await self.pictures() in (({200},) if listed else ({403}, {410}))
-        assert await self.download() == (200 if listed else 404)
+        assert await self.download() == (200 if listed else refusal)
         return bool(listed)
 
     async def has_ended(self) -> bool:
@@ -198,6 +198,8 @@ async def _lose_and_regain_the_photo(site: Site) -> None:
 
     await site.send("PATCH", "/photos/{}", {"private": True})
     assert not await guest.has_photo()
+    await site.send("PATCH", "/photos/{}", {"hidden_from_guests": False})
+    assert await guest.has_photo()
 
 
 async def _cover_the_photo(site: Site) -> None:
@@ -212,7 +214,7 @@ async def _cover_the_photo(site: Site) -> None:
 
     uncovered = await loaded()
     await site.send("POST", "/photos/{}/cover", {"regions": [[0, 0, 0.5, 0.5]]})
-    assert not await guest.has_photo()  # the edit of an approved photo needs another approval
+    assert not await guest.has_photo(refusal=503)  # an edited photo needs another approval
     revision = (await site.operator.json(f"/status/{site.photo_id}"))["revision"]
     path, seen = f"/review/{site.photo_id}", {"If-Match": f'"{revision}"'}
     await site.operator.json(path, "POST", json={"verdict": "approve"}, headers=seen)

@@ -121,6 +121,11 @@ class FakeDownloads:
         download = self.downloads.get(download_id)
         return download if download and download.expires_at > utc_now() else None
 
+    async def note_fetch(self, download_id: str, etag: str) -> None:
+        download = self.downloads[download_id]
+        etags = tuple(dict.fromkeys((*download.fetched_etags, etag)))
+        self.downloads[download_id] = download.model_copy(update={"fetched_etags": etags})
+
 
 class FakeUploadCounts:
     """The numbers of uploads in memory; all days are today."""

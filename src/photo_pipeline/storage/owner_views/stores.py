@@ -19,6 +19,9 @@ class Downloads(Protocol):
     async def find(self, download_id: str) -> Download | None:
         """Return a download, or None if it is unknown or has expired."""
 
+    async def note_fetch(self, download_id: str, etag: str) -> None:
+        """Add *etag* to the ``fetched_etags`` of a link."""
+
 
 class Batches(Protocol):
     """The list of batches, and who has sent them."""
@@ -62,3 +65,7 @@ class OwnerDownloads:
     async def find(self, download_id: str) -> Download | None:
         found = await self._downloads.find(download_id)
         return found if found and found.owner_hash == owner_hash(self._owner) else None
+
+    async def note_fetch(self, download_id: str, etag: str) -> None:
+        if await self.find(download_id):
+            await self._downloads.note_fetch(download_id, etag)

@@ -3,7 +3,7 @@
 import asyncio
 import io
 from collections.abc import AsyncIterator, Awaitable, Callable
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 from unittest.mock import patch
@@ -20,82 +20,12 @@ from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.storage.mongo.access import credentials
 from support import restricted_site
-from support.watermarked_site import WatermarkedSite, grey_photo, watermarked_site
+from support.shoots import FOLDER, NAMES, RESIZE, Shoot, new_shoot, shared_shoot  # noqa: F401
+from support.watermarked_site import WatermarkedSite, grey_photo
 
 pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
-RESIZE = {"sizes": [64], "delivery": True}
-PRESETS = {
-    "default": {"resize": RESIZE, "watermark": False},
-    "proof": {"resize": RESIZE | {"sizes": [640]}, "watermark": {"unmarked": "withheld"}},
-    "without": {"resize": {"sizes": [64]}, "watermark": False},
-}
-FOLDER = "Smith wedding"
-NAMES = ["a.jpg", "b.jpg", "c.jpg"]
 COVER = {"regions": [[0, 0, 0.5, 0.5]]}
-
-
-@dataclass
-class Shoot:
-    """Three private photos, and a share that shows them to guests."""
-
-    site: WatermarkedSite
-    ids: list[str]
-    share: dict[str, Any]
-
-    async def add(self, **fields: str) -> str:
-        fields = {"owner": "ada", "folder": FOLDER, "private": "true"} | fields
-        data = grey_photo((300 + 20 * len(self.ids), 200))
-        status, accepted = await self.site.key.upload(data, **fields)
-        assert status == 202, accepted
-        await self.run()
-        return str(accepted["id"])
-
-    async def run(self) -> None:
-        await self.site.services.background.drain(60)
-        await self.site.world.run()
-
-    async def new_share(self, view: str = "guest") -> Any:
-        body = {"owner": "ada", "folder": FOLDER, "view": view}
-        return await self.site.key.json("/shares", "POST", 201, json=body)
-
-    async def prepare(self, status: int = 201, **fields: Any) -> Any:
-        body = {"share": self.share["id"], "photos": {"ids": self.ids}} | fields
-        return await self.site.key.json("/downloads", "POST", status, json=body)
-
-    async def link(self, **fields: Any) -> str:
-        return str((await self.prepare(**fields))["url"])
-
-    async def get(self, url: str, **headers: str) -> tuple[int, Any, bytes]:
-        headers = {name.replace("_", "-"): value for name, value in headers.items()}
-        async with self.site.visitor.request("GET", url, headers=headers) as response:
-            return response.status, response.headers, await response.read()
-
-    async def names(self, url: str) -> list[str]:
-        status, _, data = await self.get(url)
-        assert status == 200, data
-        with ZipFile(io.BytesIO(data)) as files:
-            assert files.testzip() is None
-            return files.namelist()
-
-    async def call(self, method: str, path: str, **body: Any) -> None:
-        """Send a request about the second photo, or about the share."""
-        path = path.format(id=self.ids[1], share=self.share["id"])
-        assert await self.site.key.status(path, method, json=body or None) < 300
-
-
-@pytest.fixture
-async def shoot() -> AsyncIterator[Shoot]:
-    async with watermarked_site(PRESETS) as site:
-        yield await new_shoot(site)
-
-
-async def new_shoot(site: WatermarkedSite) -> Shoot:
-    shoot = Shoot(site, [], {})
-    for name in NAMES:
-        shoot.ids.append(await shoot.add(filename=name))
-    shoot.share = await shoot.new_share()
-    return shoot
 
 
 async def test_link_needs_no_key_and_has_the_delivered_files(shoot: Shoot) -> None:
@@ -274,16 +204,36 @@ async def test_changed_zip_resumes_only_with_its_own_etag(shoot: Shoot) -> None:
     _, first_headers, first = await shoot.get(url)
     await shoot.call("DELETE", "/photos/{id}")
 
-    status, headers, changed = await shoot.get(url, Range="bytes=100-")
+    for start in (100, len(first) - 1):  # wget takes 416 for a complete download
+        assert (await shoot.get(url, Range=f"bytes={start}-"))[0] == 412
+    status, headers, changed = await shoot.get(
+        url, Range="bytes=100-", If_Range=first_headers["ETag"]
+    )
 
     assert status == 200
     assert b"b.jpg" not in changed
-    assert (await shoot.get(url, Range="bytes=100-", If_Range=first_headers["ETag"]))[2] == changed
+    assert (await shoot.get(url, Range="bytes=0-"))[2] == changed
     resumed = await shoot.get(url, Range="bytes=100-", If_Range=headers["ETag"])
     assert (resumed[0], resumed[2]) == (206, changed[100:])
+    assert (await shoot.get(url, Range="bytes=100-"))[0] == 412  # it may be a part of either
     await shoot.call("POST", "/photos/{id}/restore")
     await shoot.run()
-    assert (await shoot.get(url, Range="bytes=100-"))[2] == first[100:]
+    assert (await shoot.get(url, Range="bytes=100-"))[0] == 412
+
+
+@pytest.mark.parametrize("start", [{}, {"Range": "bytes=0-"}], ids=["plain", "range"])
+async def test_link_resumes_only_after_a_fetch_from_its_start(
+    shoot: Shoot, start: dict[str, str]
+) -> None:
+    url = await shoot.link()
+    await shoot.call("DELETE", "/photos/{id}")  # nobody has a part of the former ZIP
+    assert await shoot.site.visitor.status(url, "HEAD") == 200
+
+    for part_of_other_link in ("100-", "100-", "999999-", "-22"):
+        assert (await shoot.get(url, Range=f"bytes={part_of_other_link}"))[0] == 412
+    _, _, whole = await shoot.get(url, **start)
+
+    assert (await shoot.get(url, Range="bytes=100-"))[::2] == (206, whole[100:])
 
 
 async def test_changed_zip_resumes_with_if_match_as_in_firefox(shoot: Shoot) -> None:
@@ -297,7 +247,7 @@ async def test_changed_zip_resumes_with_if_match_as_in_firefox(shoot: Shoot) -> 
     assert (status, rest) == (206, changed[100:])
     assert (await shoot.get(url, Range="bytes=100-", If_Match=first_headers["ETag"]))[0] == 412
     for vague in ("*", f"{first_headers['ETag']}, {headers['ETag']}"):
-        assert (await shoot.get(url, Range="bytes=100-", If_Match=vague))[2] == changed
+        assert (await shoot.get(url, Range="bytes=100-", If_Match=vague))[0] == 412
 
 
 async def test_link_without_any_photo_is_an_error(shoot: Shoot) -> None:
@@ -330,25 +280,27 @@ def request(method: str, path: str, **body: Any) -> Event:
 
 
 WITHOUT_SECOND = ["a.jpg", "c.jpg"]
-EVENTS: dict[str, tuple[Event, list[str] | None]] = {
+ENDED = "unknown_download"
+NOT_READY = "download_not_ready"
+EVENTS: dict[str, tuple[Event, list[str] | str]] = {
     "report": (request("POST", "/photos/{id}/reports", hold=True), WITHOUT_SECOND),
     "rejection": (request("POST", "/review/{id}", verdict="reject"), WITHOUT_SECOND),
     "hiding": (request("PATCH", "/photos/{id}", private=True), WITHOUT_SECOND),
     "trash": (request("DELETE", "/photos/{id}"), WITHOUT_SECOND),
     "move": (request("PATCH", "/photos/{id}", folder="rejects"), WITHOUT_SECOND),
     "transfer": (request("PATCH", "/photos/{id}", owner="bob"), WITHOUT_SECOND),
-    "cover": (request("POST", "/photos/{id}/cover", **COVER), WITHOUT_SECOND),
-    "crop": (request("PATCH", "/photos/{id}", edit={"crop": [0, 0, 0.5, 0.5]}), WITHOUT_SECOND),
-    "stricter preset": (request("POST", "/photos/{id}/reprocess", preset="proof"), WITHOUT_SECOND),
+    "cover": (request("POST", "/photos/{id}/cover", **COVER), NOT_READY),
+    "crop": (request("PATCH", "/photos/{id}", edit={"crop": [0, 0, 0.5, 0.5]}), NOT_READY),
+    "stricter preset": (request("POST", "/photos/{id}/reprocess", preset="proof"), NOT_READY),
     "replacement": (replace_original, ["a.jpg", "new.jpg", "c.jpg"]),
-    "closing": (request("DELETE", "/shares/{share}"), None),
-    "expiry": (expire, None),
-    "ban": (request("PUT", "/owners/ada", max_per_day=0), None),
-    "erasure": (request("DELETE", "/owners/ada"), None),
-    "removed key": (remove_key, None),
-    "recover": (lambda shoot: shoot.site.services.stores.shares.remove_all(), None),
+    "closing": (request("DELETE", "/shares/{share}"), ENDED),
+    "expiry": (expire, ENDED),
+    "ban": (request("PUT", "/owners/ada", max_per_day=0), ENDED),
+    "erasure": (request("DELETE", "/owners/ada"), ENDED),
+    "removed key": (remove_key, ENDED),
+    "recover": (lambda shoot: shoot.site.services.stores.shares.remove_all(), ENDED),
 }
-"""What ends access, and the files that the link has afterwards, or None if it has ended."""
+"""What ends access, and the files that the link has afterwards, or the code of its error."""
 
 
 @pytest.mark.parametrize("name", EVENTS)
@@ -359,12 +311,16 @@ async def test_takedown_breaks_a_download_before_the_next_file(
 
 
 @pytest.mark.parametrize(
-    ("action", "fields"),
-    [("hide", {}), ("reprocess", {"to": "strict"}), ("reprocess", {"to": "blurred"})],
+    ("action", "fields", "remaining"),
+    [
+        ("hide", {}, WITHOUT_SECOND),
+        ("reprocess", {"to": "strict"}, NOT_READY),
+        ("reprocess", {"to": "blurred"}, WITHOUT_SECOND),
+    ],
     ids=["hide", "gate", "blur"],
 )
 async def test_job_breaks_a_download_before_the_next_file(
-    monkeypatch: pytest.MonkeyPatch, action: str, fields: dict[str, str]
+    monkeypatch: pytest.MonkeyPatch, action: str, fields: dict[str, str], remaining: list[str] | str
 ) -> None:
     presets = {name: table | {"resize": RESIZE} for name, table in restricted_site.PRESETS.items()}
     plans = Plans(make_presets(presets, restricted_site.STAGES), restricted_site.STAGES)
@@ -375,11 +331,11 @@ async def test_job_breaks_a_download_before_the_next_file(
             await site.settle()
 
         shoot = await new_shoot(WatermarkedSite(site.world, site.services, site.key))
-        await check_download_breaks(shoot, monkeypatch, run_job, WITHOUT_SECOND)
+        await check_download_breaks(shoot, monkeypatch, run_job, remaining)
 
 
 async def check_download_breaks(
-    shoot: Shoot, monkeypatch: pytest.MonkeyPatch, event: Event, remaining: list[str] | None
+    shoot: Shoot, monkeypatch: pytest.MonkeyPatch, event: Event, remaining: list[str] | str
 ) -> None:
     """Let *event* happen after the first file of a download has been read."""
     url = await shoot.link()
@@ -405,8 +361,9 @@ async def check_download_breaks(
     await happening[0]  # its failure would break the connection too
     second_file = ZipFile(io.BytesIO(whole)).infolist()[1]
     assert whole[: second_file.header_offset].startswith(received)
-    if remaining is None:
-        assert (await shoot.site.visitor.json(url, status=404))["code"] == "unknown_download"
+    if isinstance(remaining, str):
+        status = 404 if remaining == ENDED else 503
+        assert (await shoot.site.visitor.json(url, status=status))["code"] == remaining
     else:
         assert await shoot.names(url) == remaining
 

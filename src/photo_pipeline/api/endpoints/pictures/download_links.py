@@ -4,6 +4,7 @@ Each request plans the ZIP anew from the status documents, so a takedown wins ov
 """
 
 from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Final
 
@@ -19,11 +20,21 @@ from photo_pipeline.api.contract.parts import NO_STORE, PHOTOS, TEXT, header, in
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.pictures.description import CONDITIONAL_HEADERS
 from photo_pipeline.api.endpoints.pictures.zipping.contents import documents
-from photo_pipeline.api.endpoints.pictures.zipping.member_cache import MEMBER_CACHE, NO_MEMBER
+from photo_pipeline.api.endpoints.pictures.zipping.member_cache import MEMBER_CACHE, TAKEN_DOWN
 from photo_pipeline.api.endpoints.pictures.zipping.plan import Member, ZipPlan, member_of
+from photo_pipeline.api.endpoints.pictures.zipping.readiness import (
+    find_link_obstacle,
+    refuse_unready,
+)
 from photo_pipeline.api.endpoints.pictures.zipping.response import ZIP, send_chunks, zip_headers
 from photo_pipeline.api.http.ranges import ByteRange, not_modified, requested_part
-from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services import SERVICES, Services
+from photo_pipeline.api.services.search.photo_choice import (
+    Terms,
+    lists_ids,
+    selected_filenames,
+    undecided_ids,
+)
 from photo_pipeline.domain.rules.index_keys import filename_key
 from photo_pipeline.domain.rules.shares import Share
 from photo_pipeline.domain.values.owners import owner_hash
@@ -35,29 +46,46 @@ SECRET: Final = "secret"  # noqa: S105  # a query parameter, because paths are l
 DEFAULT_FILENAME: Final = "photos.zip"
 
 _ENDED: Final = "there is no such download link, or its share has ended"
+_CANNOT_RESUME: Final = (
+    "your part may belong to another ZIP file; delete it and begin again, or send If-Range"
+)
+
+
+async def choose_members(
+    terms: Terms, found_ids: Sequence[str], share: Share, services: Services
+) -> list[str]:
+    """Return those *found_ids* that *share* shows. Raise an error if a wanted photo has no file.
+
+    A photo that was taken down is not wanted, unless the *terms* list its id or its file name.
+    """
+    photo_ids = list(dict.fromkeys((*found_ids, *await undecided_ids(terms, services, share))))
+    missing_picks = {filename_key(name): name for name in selected_filenames(terms, services)}
+    found = frozenset(found_ids)
+    chosen = []
+    unready = []
+    async for photo_id, photo in documents(services.stores.photos, photo_ids):
+        if photo and (obstacle := find_link_obstacle(photo, share)):
+            unready.append(obstacle.describe(photo))
+        elif photo and photo_id in found and share.shows(photo):
+            member_of(photo_id, photo, share)  # raises if it has no file
+            chosen.append(photo_id)
+            missing_picks.pop(filename_key(photo.filename), None)
+        elif lists_ids(terms):
+            raise errors.UnknownPhotoError(f"the share has no photo {photo_id}")
+    refuse_unready(unready)
+    if missing_picks:
+        names = ", ".join(map(repr, missing_picks.values()))
+        raise errors.UnknownPhotoError(f"no selected photo of the share is called {names}")
+    return chosen
 
 
 async def create_link(
     request: web.Request,
     share: Share,
     photo_ids: Sequence[str],
-    picks: Sequence[str],
     filename: str | None,
 ) -> str:
-    """Store a link, and return its URL. Raise the error of the first photo that has no file.
-
-    *picks* are the file names that the request has listed. Each must be among the photos.
-    """
-    stores = request.app[SERVICES].stores
-    members = []
-    missing_picks = {filename_key(name): name for name in picks}
-    async for photo_id, photo in documents(stores.photos, photo_ids):
-        members.append(member_of(photo_id, photo, share))
-        if photo:
-            missing_picks.pop(filename_key(photo.filename), None)
-    if missing_picks:
-        names = ", ".join(map(repr, missing_picks.values()))
-        raise errors.UnknownPhotoError(f"no selected photo of the share is called {names}")
+    """Store a link to these photos of *share*, and return its URL."""
     secret, digest = make_token()
     link = Download(
         id=digest,
@@ -67,9 +95,8 @@ async def create_link(
         owner_hash=owner_hash(share.owner),
         filename=filename,
         share=share.id,
-        first_etag=ZipPlan(members).etag,
     )
-    await stores.downloads.add(link)
+    await request.app[SERVICES].stores.downloads.add(link)
     return request.app[PUBLIC_URL].http(f"/downloads/{link.id}/zip?{SECRET}={secret}")
 
 
@@ -89,6 +116,8 @@ async def fetch_download_link(request: web.Request) -> web.StreamResponse:
         headers[hdrs.CONTENT_LENGTH] = str(part.stop - part.start)
         if request.method == hdrs.METH_HEAD:
             return web.Response(headers=headers)
+        if part.start == 0:
+            await _note_fetch(request, link, plan)
         if part.partial:
             headers[hdrs.CONTENT_RANGE] = f"bytes {part.start}-{part.stop - 1}/{plan.size}"
         response = web.StreamResponse(status=206 if part.partial else 200, headers=headers)
@@ -121,14 +150,25 @@ async def _current_plan(request: web.Request, link: Download, share: Share) -> Z
 
 
 def _part(request: web.Request, link: Download, plan: ZipPlan) -> ByteRange:
-    """Return the range to send, or the whole file if the client may have a part of another ZIP.
+    """Return the range to send. Raise an error if the client may have a part of another ZIP.
 
     Chromium resumes with ``If-Range``, Firefox with ``If-Match``, and curl and wget with neither.
+    wget would append the end of a whole file to its part, and takes 416 for a complete download.
     """
     names_this_zip = request.headers.get(hdrs.IF_MATCH) == f'"{plan.etag}"'
-    if hdrs.IF_RANGE in request.headers or names_this_zip or plan.etag == link.first_etag:
+    if hdrs.IF_RANGE in request.headers or names_this_zip or link.fetched_etags == (plan.etag,):
         return requested_part(request, plan.etag, plan.size)
-    return ByteRange(0, plan.size, plan.size, partial=False)
+    with suppress(errors.RangeNotSatisfiableError):
+        part = requested_part(request, plan.etag, plan.size)
+        if part.start == 0:
+            return part
+    raise errors.PreconditionFailedError(_CANNOT_RESUME)
+
+
+async def _note_fetch(request: web.Request, link: Download, plan: ZipPlan) -> None:
+    """Record that a client gets the start of this ZIP. Two different ones are enough to know."""
+    if plan.etag not in link.fetched_etags and len(link.fetched_etags) <= 1:
+        await request.app[SERVICES].stores.downloads.note_fetch(link.id, plan.etag)
 
 
 async def _recheck(request: web.Request, link: Download, planned: Member) -> Member:
@@ -156,10 +196,12 @@ _CONTENT_RANGE: Final = header("The range, and the size of the file.", "bytes 10
 API_DOCS[fetch_download_link] = EndpointDoc(
     "Return the ZIP file of a link that `POST /downloads` has made for a share. The URL needs no "
     "credentials, and ends with the share. The response has a `Content-Length`.\n\n"
-    "The ZIP omits the photos that the share no longer shows. If a photo is taken down or changed "
-    "before its turn, or the share ends, the connection breaks. A `Range` applies if `If-Range` "
-    "or `If-Match` has the ZIP's `ETag`, or, without these headers, if the ZIP is as it was when "
-    "the link was made. Otherwise the response is the whole new ZIP, or `412` for `If-Match`.",
+    "The ZIP omits the photos that were taken down. While another photo is being processed, waits "
+    "for a moderator or has failed, the response is `503`. If a photo is taken down or changed "
+    "before its turn, or the share ends, the connection breaks.\n\n"
+    "A `Range` applies if `If-Range` or `If-Match` has the ZIP's `ETag`. With another `If-Range`, "
+    "the response is the whole ZIP. Any other range that begins after the first byte gets `412`, "
+    "unless this link has sent this ZIP from its start, and never another one.",
     parameters=(
         in_path("id", "The link's id.", "9f86d081884c7d65"),
         in_query(SECRET, "The link's secret.", TEXT),
@@ -174,7 +216,9 @@ API_DOCS[fetch_download_link] = EndpointDoc(
     },
     errors=(
         errors.UnknownDownloadError,
-        *NO_MEMBER,
+        *TAKEN_DOWN,
+        errors.UnknownRenditionError,
+        errors.DownloadNotReadyError,
         errors.MissingBlobError,
         errors.NotReadyError,
         errors.OverloadedError,

@@ -4,7 +4,7 @@ A browser streams a response to disk only if it navigates to a URL. So the web U
 selection, and then navigates to the URL in the response.
 """
 
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -23,12 +23,18 @@ from photo_pipeline.api.contract.endpoint import Endpoint, Response
 from photo_pipeline.api.contract.parts import NO_STORE, PHOTO_ID, PHOTOS, header, in_path, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.pictures.caching import ByKey
-from photo_pipeline.api.endpoints.pictures.download_links import create_link
+from photo_pipeline.api.endpoints.pictures.download_links import choose_members, create_link
 from photo_pipeline.api.endpoints.pictures.finding import PictureRequest, find_picture
 from photo_pipeline.api.endpoints.pictures.sizing import next_step
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile
-from photo_pipeline.api.endpoints.pictures.zipping.contents import Zip
+from photo_pipeline.api.endpoints.pictures.zipping.contents import Zip, documents
 from photo_pipeline.api.endpoints.pictures.zipping.names import zip_name
+from photo_pipeline.api.endpoints.pictures.zipping.readiness import (
+    Obstacle,
+    find_obstacle,
+    is_reported,
+    refuse_unready,
+)
 from photo_pipeline.api.endpoints.pictures.zipping.response import ZIP, send_chunks, zip_headers
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.photo_choice import (
@@ -37,7 +43,6 @@ from photo_pipeline.api.services.search.photo_choice import (
     Confirmation,
     ambiguous_words,
     choose_ids,
-    selected_filenames,
     selects_only_public,
 )
 from photo_pipeline.api.services.search.photo_query import ambiguous_words_field
@@ -167,9 +172,8 @@ async def _prepare_link(
         raise errors.UnknownShareError
     confirmation = Confirmation(is_given=body.all, remedy=_CONFIRM, scope="the whole share")
     photo_ids = await _chosen_ids(request, body, words, confirmation, share)
-    picks = selected_filenames(body.photos, request.app[SERVICES])
     return DownloadDocument(
-        url=await create_link(request, share, photo_ids, picks, body.filename),
+        url=await create_link(request, share, photo_ids, body.filename),
         photos=len(photo_ids),
         expires_at=share.expires_at,
         ambiguous_words=words,
@@ -182,13 +186,20 @@ async def fetch_download(request: web.Request) -> web.StreamResponse:
     download = await request.app[SERVICES].stores.downloads.find(request.match_info["id"])
     if download is None or download.share:  # a link has rules of its own
         raise errors.UnknownDownloadError("there is no such download (any more): begin it again")
+    async for photo, obstacle in _obstacles(request, download.photos, download.picture):
+        if obstacle is Obstacle.RUN and not is_reported(photo):
+            raise errors.DownloadNotReadyError
     zip_file = _zip(request, download.photos, download.picture, only_public=download.only_public)
     return await _send(request, zip_file, filename=download.filename)
 
 
 async def _checked_zip(request: web.Request, body: DownloadBody, ambiguous: Sequence[str]) -> Zip:
-    """Return the requested ZIP. If no photo has the picture, raise the first photo's error."""
+    """Return the requested ZIP. Raise an error if a photo is not ready, or none has the picture."""
     photo_ids = await _chosen_ids(request, body, ambiguous, _confirmation(request, body))
+    # An end user cannot end a review, and must still get all other photos.
+    awaited = {Obstacle.RUN} if caller_of(request).end_user else {Obstacle.RUN, Obstacle.REVIEW}
+    obstacles = _obstacles(request, photo_ids, body.picture)
+    refuse_unready([each.describe(photo) async for photo, each in obstacles if each in awaited])
     only_public = selects_only_public(body.photos, request.app[SERVICES])
     zip_file = _zip(request, photo_ids, body.picture, only_public=only_public)
     await zip_file.check()
@@ -202,11 +213,29 @@ async def _chosen_ids(
     confirmation: Confirmation,
     share: Share | None = None,
 ) -> list[str]:
-    photo_ids = await choose_ids(body.photos, request.app[SERVICES], confirmation, share=share)
+    services = request.app[SERVICES]
+    photo_ids = await choose_ids(body.photos, services, confirmation, share=share)
+    if share:
+        photo_ids = await choose_members(body.photos, photo_ids, share, services)
     if not photo_ids:
         notice = f"; {ambiguous[0]!r} was searched for, not excluded" if ambiguous else ""
         raise errors.UnknownPhotoError(f"no photo matches{notice}")
     return photo_ids
+
+
+async def _obstacles(
+    request: web.Request, photo_ids: Sequence[str], picture: str
+) -> AsyncIterator[tuple[Photo, Obstacle]]:
+    """Yield each photo whose *picture* is not ready, with the reason."""
+    async for _, photo in documents(request.app[SERVICES].stores.photos, photo_ids):
+        if photo and (obstacle := _obstacle_of(photo, picture)):
+            yield photo, obstacle
+
+
+def _obstacle_of(photo: Photo, picture: str) -> Obstacle | None:
+    if picture == ORIGINAL and not photo.held and not photo.pending_candidate:
+        return None  # no other run changes an original
+    return find_obstacle(photo)
 
 
 def _confirmation(request: web.Request, body: DownloadBody) -> Confirmation:
@@ -226,6 +255,9 @@ async def _find(
 ) -> StoredFile:
     if only_public:  # the photo may have been hidden since it was selected
         require_public(photo)
+    obstacle = _obstacle_of(photo, picture)
+    if obstacle and not photo.held:  # its former picture is still served
+        raise errors.NotReadyError(obstacle.describe(photo))
     is_rendition = photo.rendition(picture) is not None
 
     async def check_credentials() -> ByKey:
@@ -295,9 +327,11 @@ _ERRORS: Final = (
 
 API_DOCS[download_photos] = EndpointDoc(
     "Return a picture of each photo in one ZIP file, which is streamed. Files keep their uploaded "
-    "names and folders. The access rules are the same as for single pictures. `missing photos.txt` "
-    "in the ZIP lists the omitted photos with the reasons; if all are missing, the response is the "
-    "first photo's error.",
+    "names and folders. The access rules are the same as for single pictures.\n\n"
+    "While a selected photo is being processed or waits for a moderator, the response is `409`. "
+    "An original that is served need not wait for a run, and an owner's token waits for no "
+    "moderator. `missing photos.txt` in the ZIP lists the other omitted photos with the reasons; "
+    "if all are missing, the response is the first photo's error.",
     body=json_body(DownloadBody, SELECTION_BYTES, **_EXAMPLES),
     responses={200: _SEARCH_RESPONSE},
     errors=_ERRORS,
@@ -308,8 +342,10 @@ API_DOCS[prepare_download] = EndpointDoc(
     f"scope `read`, and is valid for {LIFETIME // timedelta(minutes=1)} minutes.\n\n"
     "With `share`, return a download link instead: a URL that needs no credentials, ends with the "
     "share, and resumes. Its ZIP has the rendition `delivery` of each photo, without folders. "
-    "Nothing is left out silently: an id outside the share, and a photo that lacks or withholds "
-    'the rendition, fail the request. Without terms, every caller must send `"all": true`.',
+    "Terms skip the photos that were taken down, but nothing else is left out silently. A photo "
+    "that is being processed, waits for a moderator or has failed gives `409`. An id outside the "
+    "share, and a photo that lacks or withholds the rendition, fail the request too. Without "
+    'terms, every caller must send `"all": true`.',
     body=json_body(PreparedDownloadBody, SELECTION_BYTES, **_EXAMPLES, download_link=_LINK_EXAMPLE),
     responses={
         201: Response(
@@ -321,8 +357,13 @@ API_DOCS[prepare_download] = EndpointDoc(
     errors=(*_ERRORS, errors.UnknownShareError),
 )
 API_DOCS[fetch_download] = EndpointDoc(
-    "Return the ZIP file of a prepared download, as `POST /photos/download` does.",
+    "Return the ZIP file of a prepared download, as `POST /photos/download` does. While one of its "
+    "pictures is being made anew, the response is `503`.",
     parameters=(in_path("id", "The last part of the URL.", _EXAMPLE),),
     responses={200: _ZIP_RESPONSE},
-    errors=(errors.UnknownDownloadError, errors.StoreUnavailableError),
+    errors=(
+        errors.UnknownDownloadError,
+        errors.DownloadNotReadyError,
+        errors.StoreUnavailableError,
+    ),
 )

@@ -63,7 +63,7 @@ class Download(BaseModel, frozen=True, populate_by_name=True):
     only_public: bool = False  # its terms had public=true
     filename: str | None = None  # the name of the ZIP file
     share: str | None = None
-    first_etag: str | None = None  # the ETag of a link's ZIP file when the link was made
+    fetched_etags: tuple[str, ...] = ()  # of the ZIP files that a link has sent from their start
 
 
 class StoredToken(BaseModel, frozen=True, populate_by_name=True):
@@ -226,6 +226,12 @@ class MongoDownloads:
     async def find(self, download_id: str) -> Download | None:
         found = await _find_unexpired(self._collection, download_id, "expires_at", timedelta())
         return None if found is None else Download.model_validate(found)
+
+    async def note_fetch(self, download_id: str, etag: str) -> None:
+        """Add *etag* to the ``fetched_etags`` of a link."""
+        update = {"$addToSet": {"fetched_etags": etag}}
+        with client.mongo_errors():
+            await self._collection.update_one({"_id": download_id}, update)
 
 
 async def _find_unexpired(

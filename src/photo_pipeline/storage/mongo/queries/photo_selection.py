@@ -89,7 +89,8 @@ def _audience(selection: Selection) -> Iterator[Document]:
     if selection.public is not None:
         yield public_condition(public=selection.public)
     if selection.share:
-        yield shared_condition(selection.share) | owned_by(selection.owners)
+        shown = {} if selection.whole_folder else shared_condition(selection.share)
+        yield shown | owned_by(selection.owners)
 
 
 def _taken(selection: Selection) -> Document:

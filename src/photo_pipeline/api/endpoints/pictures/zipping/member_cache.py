@@ -20,13 +20,13 @@ from photo_pipeline.storage.photos import Photos
 MAX_CACHED: Final = 20_000  # two links of the largest size; a member takes under a kilobyte
 BATCH_SIZE: Final = 100  # status documents per query
 
-NO_MEMBER: Final = (errors.UnknownPhotoError, errors.UnknownRenditionError, errors.WithheldError)
+TAKEN_DOWN: Final = (errors.UnknownPhotoError, errors.WithheldError)
 
 
 class MemberCache:
     """Reuses a member only for exactly the same bytes of a status document, so none is stale.
 
-    The revision would not do as a key, because hiding a private photo does not change it.
+    The revision would not do as a key, because a change of claims may keep it.
     """
 
     def __init__(self, photos: Photos) -> None:
@@ -34,7 +34,10 @@ class MemberCache:
         self._cache: LRUCache[tuple[str, bytes], Member | None] = LRUCache(MAX_CACHED)
 
     async def current(self, photo_ids: Sequence[str], share: Share) -> list[Member]:
-        """Return the members of the photos that have one now, in the order of *photo_ids*."""
+        """Return the members in the order of *photo_ids*, without the photos that are taken down.
+
+        Raises the error of any other photo that has no member now.
+        """
         by_id: dict[str, Member] = {}
         for start in range(0, len(photo_ids), BATCH_SIZE):
             for encoded in await self._photos.encoded(photo_ids[start : start + BATCH_SIZE]):
@@ -48,7 +51,7 @@ class MemberCache:
             return self._cache[key]
         member = None
         if photo := await self._photos.decode(encoded):
-            with suppress(*NO_MEMBER):
+            with suppress(*TAKEN_DOWN):
                 member = member_of(photo.id, photo, share)
         self._cache[key] = member
         return member

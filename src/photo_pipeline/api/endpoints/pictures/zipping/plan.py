@@ -14,6 +14,7 @@ from pathlib import PurePath
 from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures.zipping.format import ZipWriter
 from photo_pipeline.api.endpoints.pictures.zipping.names import FileNames, file_name, file_time
+from photo_pipeline.api.endpoints.pictures.zipping.readiness import find_link_obstacle, is_reported
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.published_texts import shows_filename
 from photo_pipeline.domain.rules.shares import Share
@@ -36,6 +37,8 @@ class Member:
 
 def member_of(photo_id: str, photo: Photo | None, share: Share) -> Member:
     """Return the file that *share* allows of a photo, or raise the reason why there is none."""
+    if photo and find_link_obstacle(photo, share) and not is_reported(photo):
+        raise errors.DownloadNotReadyError
     if photo is None or not share.shows(photo):
         raise errors.UnknownPhotoError(f"the share has no photo {photo_id}")
     delivery = photo.delivery
