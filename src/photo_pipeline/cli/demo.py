@@ -64,6 +64,9 @@ async def run_demo(
     missing_paths = [path for path in paths if not path.exists()]
     if missing_paths or next(iter(PhotoFiles(paths)), None) is None:
         raise SettingsError(f"no photos found at {', '.join(map(str, missing_paths or paths))}")
+    if (folder := demo_folder(data)) != data:
+        print(f"{data} has a site, so the demo uses {folder}", file=sys.stderr)  # noqa: T201
+        data = folder
     # Later demos act like "submit --again", because the code of a stage may have changed. The first
     # demo uploads normally, so that "photo-pipeline submit" recognizes its photos.
     has_run_before = (data / "photos/originals").exists()
@@ -93,6 +96,11 @@ async def run_demo(
                 _print(f"see the photos in a browser: {url}")
                 await stop.wait()
     return status
+
+
+def demo_folder(data: Path) -> Path:
+    """Return the demo's data folder. A site's photos must never be served without its keys."""
+    return data / "demo" if (data / "site").exists() else data
 
 
 def _interrupted(step: str) -> InterruptedError:
