@@ -225,6 +225,41 @@ def test_named_flickr_photo_is_private_by_the_json_in_another_folder(tmp_path: P
     assert photo.is_private
 
 
+LOCKED = takeout_json(inLockedFolder=True)
+
+
+@pytest.mark.parametrize(
+    ("name", "files", "is_private"),
+    [
+        ("b.jpg", {"b.jpg.json": LOCKED}, True),
+        ("b.jpg", {"b.jpg.json": takeout_json(), "c.jpg.json": LOCKED}, False),
+        ("b(2).jpg", {"b.jpg.supplemental-metadata(2).json": takeout_json(trashed=True)}, True),
+        ("b-edited.jpg", {"b.json": takeout_json(archived=True)}, True),
+        ("b-düzenlendi.jpg", {"b.jpg": "", "b.jpg.json": LOCKED}, True),
+        ("b%20c.jpg", {"b%20c.jpg.json": LOCKED}, True),
+        (f"{LONG}.jpg", {f"{LONG[:46]}.json": LOCKED}, True),
+        ("mill_10001_o.jpg", {}, True),
+        ("mill_10001_o.jpg", {"photo_10001.json": '{"privacy": "private"}'}, True),
+        ("mill_10001_o.jpg", {"photo_10001.json": '{"privacy": "public"}'}, False),
+        ("B.JPG", {"Photo Details.csv": "imgName,hidden\nB.JPG,yes"}, True),
+        ("B.JPG", {"Photo Details-1.csv": "imgName,hidden\nB.JPG,yes"}, True),
+    ],
+)
+def test_named_photo_is_private_if_its_export_says_so(
+    library: Library, name: str, files: dict[str, str], *, is_private: bool
+) -> None:
+    (photo,) = library.search(name, files=files, at=name).values()
+    assert (photo.is_private, photo.problem) == (is_private, "")
+
+
+def test_named_photo_gets_the_texts_of_its_json_or_fails(library: Library) -> None:
+    files = {"a.jpg.json": takeout_json("Harbour"), "b.jpg.json": LOCKED[:-5]}
+    (photo,) = library.search("a.jpg", files=files, at="a.jpg").values()
+    assert photo.sidecar == {"caption": "Harbour", "taken_at": TAKEN}
+    (photo,) = library.search("b.jpg", files=files, at="b.jpg").values()
+    assert photo.problem == "cannot read the sidecar b.jpg.json: invalid JSON"
+
+
 def test_flickr_photo_without_its_json_is_private(library: Library) -> None:
     files = {"photo_10001.json": '{"privacy": "public"}'}
     found = library.search("mill_10001_o.jpg", "weir_10002_o.jpg", "other.jpg", files=files)

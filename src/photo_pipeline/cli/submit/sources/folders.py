@@ -4,7 +4,7 @@ import asyncio
 import errno
 import os
 import unicodedata
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import cached_property
@@ -85,6 +85,17 @@ class BucketFolder(Folder):
             if len(data) >= MAX_READ_BYTES:
                 break
         return bytes(data)
+
+
+class FetchedFolder(Folder):
+    """A few files of the folder at *path*, which were read by name, with their *contents*."""
+
+    def __init__(self, path: Path, contents: Mapping[str, bytes]) -> None:
+        super().__init__(path, contents)
+        self._contents = contents
+
+    def read(self, name: str) -> bytes:
+        return self._contents[name]
 
 
 def list_folder(path: Path) -> tuple[Folder, set[str]]:

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import cached_property, lru_cache, partial
+from itertools import count
 from pathlib import Path
 from typing import Final
 
@@ -17,6 +18,7 @@ from photo_pipeline.cli.submit.sources import exports
 from photo_pipeline.cli.submit.sources.exports import ExportEntry
 from photo_pipeline.cli.submit.sources.folders import (
     BucketFolder,
+    FetchedFolder,
     Folder,
     fold_name,
     list_folder,
@@ -138,8 +140,7 @@ class Sidecars:
             series: dict[int, str] = {}
             foreign_count = 0  # how many of the numbers so far belong to other photos
             for number in self._numbers.get(fold_name(json_stem), ()):
-                json_name = f"{json_stem}({number}).json" if number else f"{json_stem}.json"
-                file = self._folder.find(json_name)
+                file = self._folder.find(_json_name(json_stem, number))
                 if not file:
                     continue
                 is_shortened = not json_stem.startswith(name)
@@ -192,6 +193,10 @@ class Sidecars:
         return entries
 
 
+def _json_name(stem: str, number: int) -> str:
+    return f"{stem}({number}).json" if number else f"{stem}.json"
+
+
 def _read_json(folder: Folder, file: str) -> ExportEntry | None:
     with _reading(file):
         return exports.read_takeout(folder.read(file))
@@ -225,6 +230,8 @@ class NamedSidecars:
             partial(_sidecars_in, flickr_folders=flickr_folders)
         )
         self._bucket = lru_cache(maxsize=16)(open_source_bucket)
+        self._icloud_files = lru_cache(maxsize=16)(self._fetch_icloud_files)
+        self._flickr_folders = flickr_folders
 
     def add_to(self, source: Source) -> Source:
         """Return *source* with its sidecar fields, or with a ``problem`` if one is unreadable."""
@@ -232,24 +239,68 @@ class NamedSidecars:
         try:
             if isinstance(location, Path):
                 entry = self._in_folder(location.parent).read(location.name)
-                return replace(source, sidecar=entry.fields, is_private=entry.is_private)
-            if location.startswith("s3://"):
-                return replace(source, sidecar=read_sidecars(self._packets_in_bucket(location)))
+            elif location.startswith("s3://"):
+                entry = self._read_in_bucket(location)
+            else:
+                return source
         except UnreadableSidecarError as error:
             return replace(source, problem=str(error))
         except OSError, ValueError, SettingsError:
-            pass  # the folder or bucket is unusable, which the upload reports
-        return source
+            return source  # the folder or bucket is unusable, which the upload reports
+        return replace(source, sidecar=entry.fields, is_private=entry.is_private)
 
-    def _packets_in_bucket(self, location: str) -> list[bytes]:
-        """Read the XMP sidecars of an S3 object by name: listing its folder may take far longer."""
-        packets = []
-        for url in S3Url.parse_source(location):
+    def _read_in_bucket(self, location: str) -> ExportEntry:
+        """Read the sidecars of an S3 object by name: listing its folder may take far longer."""
+        for url in S3Url.parse_source(location):  # percent-decoded, then as written
             _, _, name = url.folder.rpartition("/")
-            bucket = self._bucket(replace(url, folder=""))
-            folder = BucketFolder(bucket, url, url.folder.removesuffix(name))
-            for each in _xmp_names(name):
-                # Without the permission to list, S3 responds to a missing key with 403.
-                with _reading(each), suppress(FileNotFoundError, PermissionError):
-                    packets.append(folder.read(each))
-        return packets
+            folder_url = replace(url, folder=url.folder.removesuffix(name))
+            folder = self._open_folder(folder_url)
+            files = _fetch(folder, _sidecar_names(name))
+            icloud_files = self._icloud_files(folder_url)
+            # A copy takes the privacy of its original, which is not fetched.
+            original = {_original_name(name): b""}
+            fetched = FetchedFolder(folder.path, original | icloud_files | files)
+            entry = Sidecars(fetched, self._flickr_folders).read(name)
+            if files or entry.is_private:
+                break
+        return entry
+
+    def _open_folder(self, url: S3Url) -> BucketFolder:
+        return BucketFolder(self._bucket(replace(url, folder="")), url, url.folder)
+
+    def _fetch_icloud_files(self, url: S3Url) -> dict[str, bytes]:
+        folder = self._open_folder(url)
+        files = _fetch(folder, ["Photo Details.csv"])
+        for number in count(1):
+            further_file = _fetch(folder, [f"Photo Details-{number}.csv"])
+            if not further_file:
+                break
+            files |= further_file
+        return files
+
+
+def _original_name(name: str) -> str:
+    """Return the name of the photo of which *name* may be a copy."""
+    stem, suffix = split_name(name)
+    return _COPY_SUFFIX.sub("", stem) + suffix
+
+
+def _sidecar_names(name: str) -> Iterator[str]:
+    """Yield the names that the XMP and JSON files of the photo *name* may have."""
+    yield from _xmp_names(name)
+    yield from exports.flickr_names(name)
+    for each in (name, _original_name(name)):
+        stem, suffix = split_name(each)
+        for original, number in exports.takeout_originals(stem):
+            for json_stem in exports.takeout_stems(original, suffix):
+                yield _json_name(json_stem, number)
+
+
+def _fetch(folder: Folder, names: Iterable[str]) -> dict[str, bytes]:
+    """Return the content of each of these files that exists."""
+    files = {}
+    for name in dict.fromkeys(names):
+        # Without the permission to list, S3 responds to a missing key with 403.
+        with _reading(name), suppress(FileNotFoundError, PermissionError):
+            files[name] = folder.read(name)
+    return files
