@@ -236,6 +236,7 @@ class Fake:
         found = [
             {
                 "id": photo_id,
+                "status": "done",
                 "filename": plain_name(decode_file_name(self.names[photo_id])),
                 "preset": self.fields[photo_id].get("preset", "default"),
                 "folder": self.fields[photo_id].get("folder"),

@@ -1,19 +1,22 @@
 """Find the photos that earlier commands have created, however long ago."""
 
 import json
+import posixpath
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import PurePosixPath
 from typing import Any, Final, NamedTuple
 
 from photo_pipeline.api.uploading.file_names import decode_file_name, plain_name
 from photo_pipeline.cli.submit.sources.source import Source, short_hash
-from photo_pipeline.client import BusyError, Client, RefusedError, UnexpectedAnswerError
+from photo_pipeline.cli.submit.takedowns import ListItem, find_same_bytes, require_no_takedown
+from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.domain.values.pictures.edit import parse_point
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.domain.values.uploads.file_names import plain_folder
+from photo_pipeline.errors import MissingScopeError
 from photo_pipeline.runtime.console import printable
 from photo_pipeline.runtime.text.user_input import find_word
 
-_PAGE_SIZE: Final = "200"  # the API's maximum; only one page of photos with equal bytes is read
 _NO_SEARCH_NOTICE: Final = (
     "earlier uploads cannot be searched, so a row with changed values becomes a second photo: "
     "use --journal, or a key with the scope read"
@@ -58,6 +61,8 @@ class UploadedPhotos:
         input list gives *source* other metadata, it is another photo, such as the same logo for
         another customer. But a photo from the same folder as *source* matches despite its metadata.
 
+        Without such a photo, raise TakenDownError if any photo with these bytes was taken down.
+
         If the API key may not list photos, nothing is found, and only idempotency keys prevent a
         second photo. If *source* should be *private*, *notify* of the photos that stay public.
         """
@@ -66,6 +71,7 @@ class UploadedPhotos:
         if is_list_row and not (self._can_search or self.has_journal):
             notify(_NO_SEARCH_NOTICE)
 
+        existing = [photo for photo in photos if photo["status"] != PhotoStatus.DELETED]
         folder = plain_folder(identity.get("folder", ""))
         # A folder from a list or from `--folder` must match exactly. A folder derived from the path
         # depends on the command's argument, so only its end must match. Without a folder, any
@@ -73,9 +79,9 @@ class UploadedPhotos:
         is_explicit_folder = folder and (self._has_named_folder or not source.derived_folder)
         folders_match = is_same_name if is_explicit_folder else _may_be_same_folder
         matches = []
-        for photo in photos:
+        for photo in existing:
             is_candidate = (
-                any(is_same_name(photo["filename"], stored_name(name)) for name in names)
+                any(is_same_file_name(photo["filename"], stored_name(name)) for name in names)
                 and find_word(identity["preset"], [photo["preset"]])
                 and folders_match(photo.get("folder"), folder)
                 and self._is_available(photo["id"], source.name)
@@ -87,31 +93,11 @@ class UploadedPhotos:
                 if match.is_from_folder and match.is_complete:
                     break  # no other photo can rank higher
 
-        photo_id = self._assign_best(matches, source, notify)
-        if private and photo_id is None:
-            self._notify_of_public_copy(photos, source, notify)
-        return photo_id
-
-    def _notify_of_public_copy(
-        self, photos: Sequence[Mapping[str, Any]], source: Source, notify: Callable[[str], None]
-    ) -> None:
-        if not self._can_search:
-            notify(_NOT_HIDDEN_NOTICE)
-        for photo in photos:
-            if not photo.get("private") and self._is_available(photo["id"], source.name):
-                notify(
-                    f"{source.display_location}: becomes a new private photo, but {photo['id']} "
-                    "has the same bytes and is not private"
-                )
-                return
-
-    def _assign_best(
-        self, matches: Sequence[_Match], source: Source, notify: Callable[[str], None]
-    ) -> str | None:
-        """Assign the best usable photo among *matches* to *source*, and return its id."""
-        for match in sorted(matches, key=lambda each: each.rank, reverse=True):
-            if match.is_usable and self.assign(match.id, source.name):
-                return match.id
+        if photo_id := self._assign_best(matches, source):
+            return photo_id
+        if private:
+            self._notify_of_public_copy(existing, source, notify)
+        require_no_takedown(photos)
         if unusable := next((match for match in matches if not match.is_usable), None):
             notify(
                 f"{source.display_location}: becomes a new photo, because {unusable.id} has "
@@ -119,20 +105,35 @@ class UploadedPhotos:
             )
         return None
 
-    async def _search(
-        self, service: Client, sha256: str, owner: str | None
-    ) -> Sequence[Mapping[str, Any]]:
+    def _notify_of_public_copy(
+        self, photos: Sequence[ListItem], source: Source, notify: Callable[[str], None]
+    ) -> None:
+        if not self._can_search:
+            notify(_NOT_HIDDEN_NOTICE)
+        for photo in photos:
+            if not photo.get("private") and self._is_available(photo["id"], source.name):
+                notify(
+                    f"{source.display_location}: another photo, {photo['id']}, has the same bytes "
+                    "and is not private"
+                )
+                return
+
+    def _assign_best(self, matches: Sequence[_Match], source: Source) -> str | None:
+        """Assign the best usable photo among *matches* to *source*, and return its id."""
+        for match in sorted(matches, key=lambda each: each.rank, reverse=True):
+            if match.is_usable and self.assign(match.id, source.name):
+                return match.id
+        return None
+
+    async def _search(self, service: Client, sha256: str, owner: str | None) -> Sequence[ListItem]:
         if not self._can_search:
             return ()
-        query = {"sha256": sha256, "limit": _PAGE_SIZE}
-        if owner:
-            query["owner"] = owner
         try:
-            page = await service.call("GET", "photos", query=query)
-            return list(page.get("items", ()))
-        except BusyError:
-            raise
-        except RefusedError, UnexpectedAnswerError:  # the key may lack the scope `read`
+            return await find_same_bytes(service, sha256, owner)
+        except RefusedError as error:
+            # Any other error must fail the file, because its upload might undo a takedown.
+            if error.problem_code != MissingScopeError.code:
+                raise
             self._can_search = False
             return ()
 
@@ -167,6 +168,16 @@ def is_same_name(one: str | None, other: str | None) -> bool:
     return _comparable(one) == _comparable(other)
 
 
+def is_same_file_name(one: str, other: str) -> bool:
+    return comparable_file_name(one) == comparable_file_name(other)
+
+
+def comparable_file_name(name: str) -> str:
+    """Return *name* with its extension in lower case: editors export ``1.JPG`` as ``1.jpg``."""
+    stem, extension = posixpath.splitext(_comparable(name))
+    return stem + extension.lower()
+
+
 def _comparable(path: str | None) -> str:
     """Return *path* in a form that is the same for all its stored spellings.
 
@@ -189,7 +200,7 @@ def _may_be_same_folder(one: str | None, other: str | None) -> bool:
 
 
 async def _compare(
-    service: Client, summary: Mapping[str, Any], source: Source, identity: Mapping[str, str]
+    service: Client, summary: ListItem, source: Source, identity: Mapping[str, str]
 ) -> _Match | None:
     """Compare a search result with *source*; return None if it lacks an *identity* value."""
     parent = plain_folder(printable(str(PurePosixPath(source.name).parent)))

@@ -23,6 +23,7 @@ from photo_pipeline.cli.submit.upload import (
     unreachable,
     upload,
 )
+from photo_pipeline.domain.rules.takedowns import Takedown
 from photo_pipeline.errors import UnknownPhotoError
 from photo_pipeline.runtime.lifecycle import cancel_all, run_until
 from photo_pipeline.runtime.text.user_input import find_word
@@ -163,9 +164,9 @@ class _Batch:
             self.watch(index, progress)
 
     async def _follow(self, index: int, source: Source, uploaded: client.Uploaded) -> SubmitResult:
-        """Return the result of an upload; upload again if its earlier photo no longer exists."""
+        """Return the result of an upload; upload again if the service lacks its earlier photo."""
         while (result := await self._follow_once(index, source, uploaded)) is None:
-            new_upload = await self._upload(index, source, deleted_id=uploaded.id)
+            new_upload = await self._upload(index, source, obsolete_id=uploaded.id)
             if isinstance(new_upload, SubmitResult):  # the upload has failed
                 return new_upload
             uploaded = new_upload
@@ -196,10 +197,7 @@ class _Batch:
             report(Progress(notice=_LOST_NOTICE))
             return None
         if uploaded.repeated and result.status is Ending.DELETED:
-            if self.options.journal is None:
-                return None
-            # With a journal, a deleted photo stays deleted.
-            return replace(result, status=Ending.KNOWN, error=None)
+            return replace(result, status=Ending.KNOWN, error=None, takedown=Takedown.DELETED)
         return await self._save(index, source, uploaded, result)
 
     def _report_before_saving(self, index: int, progress: Progress) -> None:
@@ -218,14 +216,14 @@ class _Batch:
             return await save(self.service, self.options.save, source, uploaded, result, on_saved)
 
     async def _upload(
-        self, index: int, source: Source, deleted_id: str = ""
+        self, index: int, source: Source, obsolete_id: str = ""
     ) -> client.Uploaded | SubmitResult:
         report = partial(self._report, index)
         async with self.uploads:
             if self.outage is not None:
                 return unreachable(source.display_location, self.outage, report)
             uploaded = await upload(
-                self.service, self.fetcher, source, self.options, report, deleted_id=deleted_id
+                self.service, self.fetcher, source, self.options, report, obsolete_id=obsolete_id
             )
             if isinstance(uploaded, client.Uploaded):
                 provisional_result = SubmitResult(

@@ -24,10 +24,12 @@ from photo_pipeline.cli.submit.sources.files import PhotoFiles
 from photo_pipeline.cli.submit.sources.lists import standard_input
 from photo_pipeline.cli.submit.sources.skipping import relative
 from photo_pipeline.cli.submit.sources.source import Source
+from photo_pipeline.cli.submit.takedowns import TakenDownError, describe_takedown
 from photo_pipeline.cli.submit.updates import update
 from photo_pipeline.cli.submit.upload import SubmitOptions
 from photo_pipeline.client import Client, RefusedError, UnreachableError
 from photo_pipeline.client.files import checksum, open_file
+from photo_pipeline.domain.rules.takedowns import Takedown
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import MissingScopeError, SettingsError, UnknownPhotoError
 from photo_pipeline.runtime import console
@@ -157,7 +159,7 @@ class _EarlierImports:
                 private = is_private(self.options.form(source))
                 hides = private and await hide(self.service, photo_id, dry_run=True)
                 action = Action.UPDATED if hides else Action.UNCHANGED
-                return action, "deleted since its import"
+                return action, describe_takedown(Takedown.DELETED)
         except RefusedError as error:
             if error.problem_code == UnknownPhotoError.code:
                 return Action.NEW, ""
@@ -176,7 +178,7 @@ class _EarlierImports:
             return Action.NEW, ""
         if photo.sha256 == exported.sha256:
             return await self._compare_values(source, photo.id)
-        await require_same_shot(photo, exported)
+        await require_same_shot(self.service, photo, exported)
         return Action.UPDATED, f"replaces the file of {photo.id}"
 
     async def _compare_values(self, source: Source, photo_id: str) -> tuple[Action, str]:
@@ -225,6 +227,8 @@ async def _predict(source: Source, earlier: _EarlierImports | None) -> tuple[Act
         if earlier is None:
             return Action.NEW, ""
         return await earlier.compare(source)
+    except TakenDownError as error:
+        return Action.UNCHANGED, describe_takedown(error.takedown)
     except OSError as error:
         return Action.FAILED, error.strerror or str(error)
     except (RefusedError, NotReplacedError) as error:

@@ -1,19 +1,27 @@
 """Give a photo the changed file of a new export: ``submit --replace``."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Final
 
-from photo_pipeline.cli.submit.already_uploaded import is_same_name, stored_name
+from photo_pipeline.cli.submit.already_uploaded import (
+    comparable_file_name,
+    is_same_file_name,
+    is_same_name,
+    stored_name,
+)
 from photo_pipeline.cli.submit.following import follow
 from photo_pipeline.cli.submit.privacy import hide, is_private
 from photo_pipeline.cli.submit.progress import Report
 from photo_pipeline.cli.submit.sources.fetching import LocalFile
 from photo_pipeline.cli.submit.sources.source import Source, short_hash
-from photo_pipeline.client import Client, Uploaded
+from photo_pipeline.cli.submit.takedowns import find_same_bytes, require_no_takedown
+from photo_pipeline.client import BusyError, Client, PhotoSummary, RefusedError, Uploaded
 from photo_pipeline.client.arguments import Terms
-from photo_pipeline.domain.values.status import TERMINAL
+from photo_pipeline.domain.values.stage import ORIGINAL
+from photo_pipeline.domain.values.status import TERMINAL, PhotoStatus
 from photo_pipeline.domain.values.texts.capture_time import local_time, parse_capture_time
 from photo_pipeline.domain.values.texts.fields import TAKEN_AT, TextLayers
 from photo_pipeline.domain.values.uploads.file_names import plain_folder
@@ -47,6 +55,14 @@ class ExportedFile:
     sha256: str
     fields: Mapping[str, str]
 
+    @property
+    def name(self) -> str:
+        return stored_name(self.file.name)
+
+    @property
+    def folder(self) -> str | None:
+        return plain_folder(self.fields.get("folder", ""))
+
 
 class Replacements:
     """Finds photos by their owner, preset, exact folder and file name, and replaces their files."""
@@ -61,7 +77,7 @@ class Replacements:
         """Return the photo that has the file afterwards, or None if the file has no photo.
 
         Waits for the new run, because only its outcome says whether the photo has kept its old
-        file. Raises NotReplacedError.
+        file. Raises NotReplacedError or TakenDownError.
         """
         photo = await self.find(service, exported)
         if photo is None:
@@ -70,39 +86,50 @@ class Replacements:
             photo = await follow(service, photo.id, report)
         if photo.sha256 == exported.sha256:
             return Uploaded(photo.id, "", repeated=True)
-        await require_same_shot(photo, exported)
+        await require_same_shot(service, photo, exported)
         if is_private(exported.fields):
             await hide(service, photo.id)
-        await service.replace(photo.id, exported.file.path, name=printable(exported.file.name))
+        name = printable(exported.file.name)
+        # A text that the export lacks may have been removed on purpose, such as a person's name.
+        await service.replace(photo.id, exported.file.path, name=name, keep_texts=False)
         photo = await follow(service, photo.id, report)
         _require_new_file(photo, exported.sha256)
         return ReplacedUpload(photo.id, "", repeated=True)
 
     async def find(self, service: Client, exported: ExportedFile) -> StatusDocument | None:
-        """Return the only photo that matches the file, if any; raise NotReplacedError."""
+        """Return the only photo that matches the file, or None if it may become a new photo.
+
+        Raises NotReplacedError or TakenDownError.
+        """
         owner = exported.fields.get("owner") or await self._own_owner(service)
         preset = exported.fields["preset"]
-        folder = plain_folder(exported.fields.get("folder", ""))
-        name = stored_name(exported.file.name)
-        self._reserve(exported.source, repr((owner, preset, folder, name)))
+        identity = owner, preset, exported.folder, comparable_file_name(exported.name)
+        self._reserve(exported.source, repr(identity))
 
-        terms = Terms(filename=name)
-        if owner:
-            terms["owner"] = owner
-        if folder:
-            terms["folder"] = folder
+        namesakes = await _find_namesakes(service, exported.name, owner)
         ids = [
             photo.id
-            async for photo in service.photos(**terms)  # these ignore case, and include subfolders
-            if photo.owner == owner
+            for photo in namesakes
+            if photo.status is not PhotoStatus.DELETED
             and find_word(preset, [photo.preset])
-            and is_same_name(photo.folder, folder)
-            and is_same_name(photo.filename, name)
+            and is_same_name(photo.folder, exported.folder)
         ]
         if len(ids) > 1:
             reason = f"{len(ids)} photos have this folder and name, such as {ids[0]} and {ids[1]}"
             raise NotReplacedError(AMBIGUOUS_PHOTO, f"{reason}; delete or move all but one")
-        return await service.status(ids[0]) if ids else None
+        if not ids:
+            require_no_takedown(await find_same_bytes(service, exported.sha256, owner))
+            await _require_no_takedown_by_name(service, namesakes, exported)
+            return None
+
+        photo = await service.status(ids[0])
+        if photo.sha256 != exported.sha256:
+            # A renumbered export can give this name to the file of another photo. But a copy with
+            # the same name is a duplicate, which was removed so that one photo matches.
+            copies = await find_same_bytes(service, exported.sha256, owner)
+            namesake_ids = {each.id for each in namesakes}
+            require_no_takedown(each for each in copies if each["id"] not in namesake_ids)
+        return photo
 
     def _reserve(self, source: Source, identity: str) -> None:
         """Raise NotReplacedError if *source* would overwrite another file of this command."""
@@ -119,26 +146,78 @@ class Replacements:
         return None if owner is None else str(owner)
 
 
-async def require_same_shot(photo: StatusDocument, exported: ExportedFile) -> None:
+async def _find_namesakes(service: Client, name: str, owner: str | None) -> list[PhotoSummary]:
+    """Return the photos of *owner* with this file name, deleted ones too."""
+    terms = Terms(filename=name, status=tuple(PhotoStatus))
+    if owner:
+        terms["owner"] = owner
+    return [
+        photo
+        async for photo in service.photos(**terms)  # the term ignores the case of the whole name
+        if photo.owner == owner and is_same_file_name(photo.filename, name)
+    ]
+
+
+async def _require_no_takedown_by_name(
+    service: Client, namesakes: Iterable[PhotoSummary], exported: ExportedFile
+) -> None:
+    """Raise NotReplacedError if the file may be a new export of a photo that was taken down.
+
+    A deleted photo has no folder and no time taken, so its name alone decides.
+    """
+    for photo in namesakes:
+        if photo.takedown is None:
+            continue
+        is_in_folder = is_same_name(photo.folder, exported.folder)
+        if is_in_folder or await _may_be_same_shot(service, photo, exported):
+            raise NotReplacedError(
+                AMBIGUOUS_PHOTO,
+                f"photo {photo.id} with the same name was {photo.takedown}; to upload the file as "
+                "a new photo, submit it with --again instead of --replace",
+            )
+
+
+async def require_same_shot(service: Client, photo: StatusDocument, exported: ExportedFile) -> None:
     """Raise NotReplacedError if the times taken differ, because cameras reuse file names."""
-    taken_at = await asyncio.to_thread(_time_taken, exported)
-    if taken_at and photo.taken_at and local_time(taken_at) != local_time(photo.taken_at):
+    if not await _may_be_same_shot(service, photo, exported):
         raise NotReplacedError(
             AMBIGUOUS_PHOTO,
-            f"the file was taken at {taken_at}, but photo {photo.id} with the same folder and name "
-            f"at {photo.taken_at}; rename the file, or correct the photo's taken_at",
+            f"photo {photo.id} has the same folder and name, but was taken at another time, "
+            f"{photo.taken_at}; rename the file",
         )
 
 
-def _time_taken(exported: ExportedFile) -> str:
-    """Return the time that a new photo of the file would get, or ""."""
-    layers = TextLayers(
-        filename=exported.file.name,
-        embedded=read_upload(exported.file.path.read_bytes()).embedded,
-        sidecar=exported.source.sidecar,
-        upload=exported.fields,
-    )
-    return parse_capture_time(layers.resolved.get(TAKEN_AT, ""))
+async def _may_be_same_shot(
+    service: Client, photo: StatusDocument | PhotoSummary, exported: ExportedFile
+) -> bool:
+    """Return False if the file was taken at another time than the photo and its original."""
+    data = await asyncio.to_thread(exported.file.path.read_bytes)
+    of_file = await _read_layers(exported.file.name, data)
+    sent = {"sidecar": exported.source.sidecar, "upload": exported.fields}
+    taken_at = _time_taken(of_file.model_copy(update=sent))
+    if not (taken_at and photo.taken_at) or taken_at == local_time(photo.taken_at):
+        return True
+
+    # Somebody may have corrected the photo's time, because the camera's clock was wrong.
+    try:
+        original = await service.picture(photo.id, ORIGINAL)
+    except BusyError:
+        raise
+    except RefusedError:  # the original is held or withheld
+        return False
+    time_in_original = _time_taken(await _read_layers(photo.filename, original))
+    return time_in_original is not None and time_in_original == _time_taken(of_file)
+
+
+async def _read_layers(name: str, data: bytes) -> TextLayers:
+    upload = await asyncio.to_thread(read_upload, data)
+    return TextLayers(filename=name, embedded=upload.embedded)
+
+
+def _time_taken(layers: TextLayers) -> datetime | None:
+    """Return the local time that a photo with these *layers* has."""
+    taken_at = parse_capture_time(layers.resolved.get(TAKEN_AT, ""))
+    return local_time(taken_at) if taken_at else None
 
 
 def _require_new_file(photo: StatusDocument, sha256: str) -> None:

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from photo_pipeline.domain.photo import PhotoError
+from photo_pipeline.domain.rules.takedowns import Takedown
 from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.runtime.console import printable
 
@@ -23,7 +24,7 @@ class Ending(StrEnum):
     UNKNOWN = "unknown"  #: accepted, but the service stopped responding before the outcome
     INTERRUPTED = "interrupted"  #: the user did not wait; an accepted photo is still processed
     UPLOADED = "uploaded"  #: accepted; this command does not wait for the outcome
-    KNOWN = "known"  #: uploaded by an earlier command; the photo may have been deleted since
+    KNOWN = "known"  #: uploaded by an earlier command; the photo may have been taken down since
 
 
 class PhotoChange(StrEnum):
@@ -48,6 +49,7 @@ class SubmitResult:
     document: StatusDocument | None = None
     seconds: float | None = None
     change: PhotoChange | None = None
+    takedown: Takedown | None = None  # why the file was left out
 
     @property
     def rendition_bytes(self) -> int:
@@ -101,4 +103,5 @@ def result_object(result: SubmitResult, base: str) -> dict[str, Any]:
         "moderation": moderation and moderation.model_dump(mode="json", include=verdict_fields),
         "error": result.error.model_dump() if result.error else None,
         "change": result.change and result.change.value,
+        "takedown": result.takedown and result.takedown.value,
     }

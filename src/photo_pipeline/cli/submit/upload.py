@@ -26,9 +26,10 @@ from photo_pipeline.cli.submit.privacy import (
 )
 from photo_pipeline.cli.submit.progress import Phase, Progress, Report
 from photo_pipeline.cli.submit.replacing import ExportedFile, NotReplacedError, Replacements
-from photo_pipeline.cli.submit.result import Ending, SubmitResult, final_result
+from photo_pipeline.cli.submit.result import Ending, PhotoChange, SubmitResult, final_result
 from photo_pipeline.cli.submit.sources.fetching import Fetcher, FetchError, LocalFile
 from photo_pipeline.cli.submit.sources.source import Source
+from photo_pipeline.cli.submit.takedowns import TakenDownError
 from photo_pipeline.cli.submit.updates import update
 from photo_pipeline.client import (
     BusyError,
@@ -128,13 +129,13 @@ def upload_key(
     sha256: str,
     form: Mapping[str, str],
     options: SubmitOptions,
-    deleted_id: str = "",
+    obsolete_id: str = "",
 ) -> str:
     """Return the idempotency key of an upload: the same for the same source, bytes and form.
 
-    *deleted_id* names an earlier photo that is deleted, lost or unusable; it changes the key.
+    *obsolete_id* names an earlier photo that is lost or unusable; it changes the key.
     """
-    parts = source.name, sha256, form, options.preset_version, options.key_salt, deleted_id
+    parts = source.name, sha256, form, options.preset_version, options.key_salt, obsolete_id
     return sha256_of(json.dumps(parts, sort_keys=True).encode()).hexdigest()
 
 
@@ -145,7 +146,7 @@ async def upload(
     options: SubmitOptions,
     report: Report,
     *,
-    deleted_id: str = "",
+    obsolete_id: str = "",
 ) -> Uploaded | SubmitResult:
     """Upload *source* unless it has a photo; retry while the service is busy or unreachable.
 
@@ -154,14 +155,23 @@ async def upload(
     if source.problem:
         failure = _Failure(Ending.UNREADABLE, "invalid_entry", source.problem)
         return _failed(source.display_location, failure, report)
-    wants_new_photo = options.key_salt or deleted_id
+    wants_new_photo = options.key_salt or obsolete_id
     try:
         if options.journal and not wants_new_photo:
             photo_id = await asyncio.to_thread(options.journal.photo_id, source)
             if photo_id is not None:
                 return Uploaded(photo_id, "", repeated=True)
         async with fetcher.fetched(source, report) as file:
-            return await _upload_file(service, source, file, options, report, deleted_id)
+            return await _upload_file(service, source, file, options, report, obsolete_id)
+    except TakenDownError as error:
+        report(Progress(phase=Ending.KNOWN))
+        return SubmitResult(
+            file=source.display_location,
+            status=Ending.KNOWN,
+            photo_id=error.photo_id,
+            change=PhotoChange.UNCHANGED,
+            takedown=error.takedown,
+        )
     except JournalError:
         raise
     except Exception as error:  # noqa: BLE001  # any other error concerns this file alone
@@ -172,7 +182,7 @@ async def upload(
         # obsolete: the photo no longer exists, or the service has refused the changed file.
         keeps_earlier_photo = options.key_salt or options.replacements
         is_changed_file = result.status is Ending.REFUSED and not keeps_earlier_photo
-        if deleted_id or is_changed_file or not _has_photo(options.journal, source):
+        if obsolete_id or is_changed_file or not _has_photo(options.journal, source):
             options.journal.add_failure(source, result.error)
     return result
 
@@ -212,7 +222,7 @@ async def _upload_file(
     file: LocalFile,
     options: SubmitOptions,
     report: Report,
-    deleted_id: str,
+    obsolete_id: str,
 ) -> Uploaded:
     # Take size and mtime before reading the bytes, in case the file changes meanwhile.
     size_and_mtime = file_state(file.path)
@@ -224,7 +234,7 @@ async def _upload_file(
         uploaded, _ = await _with_retries(attempt, report, options.max_tries)
     if uploaded is None:
         uploaded = await _find_or_create(
-            service, source, file, sha256, options, report, deleted_id=deleted_id
+            service, source, file, sha256, options, report, obsolete_id=obsolete_id
         )
     if options.journal:
         options.journal.add_photo(source, uploaded, sha256, size_and_mtime)
@@ -241,7 +251,7 @@ async def _find_or_create(
     options: SubmitOptions,
     report: Report,
     *,
-    deleted_id: str,
+    obsolete_id: str,
 ) -> Uploaded:
     """Return the photo that has the bytes of *file*, or else upload a new photo."""
     fields = options.upload_form(source)
@@ -262,7 +272,7 @@ async def _find_or_create(
         return await service.upload(file.path, name=name, idempotency_key=key, form=form)
 
     while True:  # repeat until the upload yields a photo that no other source has
-        key = upload_key(source, sha256, fields, options, deleted_id)
+        key = upload_key(source, sha256, fields, options, obsolete_id)
         saved_id = options.save.photo_id(source, key) if options.save else None
         if saved_id:
             return Uploaded(saved_id, key, repeated=True)
@@ -270,7 +280,7 @@ async def _find_or_create(
         uploaded, seconds = await _with_retries(attempt, report, options.max_tries)
         if options.uploaded_photos.assign(uploaded.id, source.name):
             break
-        deleted_id = uploaded.id  # another source has that photo, so upload with a new key
+        obsolete_id = uploaded.id  # another source has that photo, so upload with a new key
     options.private_uploads.observe(uploaded)
     for name, reason in uploaded.ignored:
         notify(f"the service ignored {name!r}: {reason}")

@@ -8,6 +8,7 @@ from pydantic import Field
 
 from photo_pipeline.domain.photo import DETECT, Photo, PhotoError
 from photo_pipeline.domain.rules.removal.trash import as_if_restored
+from photo_pipeline.domain.rules.takedowns import Takedown, takedown_of
 from photo_pipeline.domain.values.facts.detect import DetectFacts
 from photo_pipeline.domain.values.moderation import Moderation
 from photo_pipeline.domain.values.owners import OWNER_MEANS
@@ -41,6 +42,13 @@ class PhotoSummary(TolerantModel, frozen=True, extra="ignore"):
     preset_version: str = Field(description=document.VERSION_MEANS)
     private: bool = Field(default=False, description=document.PRIVATE_MEANS)
     public: bool = Field(default=False, description=document.PUBLIC_MEANS)
+    takedown: Takedown | None = Field(
+        None,
+        exclude_if=lambda takedown: takedown is None,
+        description="What has taken the photo down since its upload, so that a new upload of its "
+        "file would show more. `restricted` means another preset that is stricter. Missing if "
+        "nothing has, as after a private upload.",
+    )
     alt_text: str | None = Field(None, description=document.ALT_TEXT_MEANS)
     title: str | None = None
     headline: str | None = None
@@ -123,6 +131,7 @@ def summary(photo: Photo, public_url: PublicUrl = UNKNOWN) -> PhotoSummary:
         "preset_version": restored.preset.version,
         "moderation": restored.moderation,
         "public": photo.public,
+        "takedown": takedown_of(photo),
         "labels": [each["name"] for each in detection.labels[:SHOWN_LABELS]],
         "tags": [each["name"] for each in detection.tags],
         "keywords": photo.keywords or (),

@@ -46,7 +46,7 @@ async def test_preset_spelling_does_not_create_a_second_photo(tmp_path: Path) ->
         assert len(fake.photos) == 2
 
 
-async def test_a_photo_that_was_deleted_is_uploaded_again(tmp_path: Path) -> None:
+async def test_a_photo_that_the_service_has_lost_is_uploaded_again(tmp_path: Path) -> None:
     files = files_in(tmp_path, "a.jpg")
     async with serving(Fake()) as fake:
         (first,) = await submit_files(files, fake.url)

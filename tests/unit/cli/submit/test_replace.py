@@ -1,13 +1,9 @@
 """``submit --replace`` gives a photo its new export, and never overwrites another photo."""
 
-import asyncio
 import io
-import json
 from collections.abc import AsyncIterator, Mapping
-from dataclasses import dataclass, replace
-from hashlib import sha256
+from dataclasses import replace
 from pathlib import Path
-from typing import Any
 
 import pytest
 from aiohttp.test_utils import TestServer
@@ -15,8 +11,7 @@ from PIL import ExifTags, Image
 
 from photo_pipeline.api.access.api_keys.keys import Keyring, parse_keys
 from photo_pipeline.api.access.control import AccessControl
-from photo_pipeline.cli.submit import following
-from photo_pipeline.cli.submit.command import form_fields, submit
+from photo_pipeline.cli.submit.command import form_fields
 from photo_pipeline.cli.submit.dry_run import dry_run
 from photo_pipeline.client import Client
 from photo_pipeline.domain.presets.preset import make_presets
@@ -30,14 +25,11 @@ from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR
 from support.pipeline import STAGES, Tiny, World
-from support.waiting import until
+from support.studio import SHOOT, Studio, column
 
 pytestmark = pytest.mark.slow_variants
 
 DAMAGED = b"damaged"  # the first stage fails for a file that ends like this
-SHOOT = {"owner": "ada", "folder": "Smith"}
-
-Results = dict[str, Any]
 
 
 def jpeg(width: int, taken_at: str = "2026:06:20 10:42:00") -> bytes:
@@ -48,48 +40,6 @@ def jpeg(width: int, taken_at: str = "2026:06:20 10:42:00") -> bytes:
     return out.getvalue()
 
 
-@dataclass
-class Studio:
-    """The folder ``export``, and the API that gets its files."""
-
-    export: Path
-    world: World
-    url: str
-    client: Client
-    capsys: pytest.CaptureFixture[str]
-
-    def write(self, files: Mapping[str, bytes]) -> None:
-        for name, data in files.items():
-            (self.export / name).parent.mkdir(parents=True, exist_ok=True)
-            (self.export / name).write_bytes(data)
-
-    async def run(
-        self, fields: Mapping[str, str] = SHOOT, *paths: Path, command: Any = submit, **options: Any
-    ) -> Results:
-        """Run the *command* while workers run, and return its results by file name."""
-        headers = {"X-API-Key": OPERATOR}
-        options = {"replaces": True, "headers": headers, **options}
-        running = asyncio.create_task(
-            command(paths or [self.export], url=self.url, fields=fields, as_json=True, **options)
-        )
-
-        async def has_ended() -> bool:
-            await self.world.run()
-            return running.done()
-
-        await until(has_ended)
-        await running
-        results = json.loads(self.capsys.readouterr().out)
-        return {str(Path(each["file"]).relative_to(self.export)): each for each in results}
-
-    async def has_file(self, result: Mapping[str, Any], data: bytes) -> bool:
-        return (await self.client.status(result["id"])).sha256 == sha256(data).hexdigest()
-
-
-def column(results: Results, name: str) -> dict[str, Any]:
-    return {file: result[name] for file, result in results.items()}
-
-
 def _unless_damaged(inputs: Mapping[str, bytes], parameters: Tiny) -> Output:
     if inputs[ORIGINAL].endswith(DAMAGED):
         raise UnreadableImageError("half of it is missing")
@@ -98,10 +48,8 @@ def _unless_damaged(inputs: Mapping[str, bytes], parameters: Tiny) -> Output:
 
 @pytest.fixture
 async def studio(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, capsys: pytest.CaptureFixture[str], quick_polls: None
 ) -> AsyncIterator[Studio]:
-    monkeypatch.setattr(following, "POLL_PAUSE_S", 0)
-    monkeypatch.setattr(following, "MIN_WAIT_S", 0.02)
     stages = {**STAGES, "first": replace(STAGES["first"], transform=_unless_damaged)}
     world = World(stages=stages, mongodb=True)
     plans = Plans(make_presets({"default": {}, "web": {}}, stages), stages)
@@ -187,10 +135,41 @@ async def test_ambiguous_file_replaces_nothing(studio: Studio) -> None:
     assert (await studio.run())["reused.jpg"]["change"] == "updated"
 
 
-async def test_files_of_one_command_do_not_overwrite_each_other(studio: Studio) -> None:
-    studio.write({"a/1.jpg": jpeg(1), "b/1.jpg": jpeg(2)})
+async def test_photo_with_a_corrected_time_takes_only_the_same_shot(
+    studio: Studio,
+) -> None:
+    studio.write({"1.jpg": jpeg(1, "2026:06:20 09:42:00")})
+    photo_id = (await studio.run())["1.jpg"]["id"]
+    await studio.client.update(photo_id, taken_at="2026-06-20T10:42:00")
+
+    for width in (2, 3):
+        studio.write({"1.jpg": jpeg(width, "2026:06:20 09:42:00")})
+        assert column(await studio.run(command=dry_run), "action") == {"1.jpg": "updated"}
+        assert column(await studio.run(), "change") == {"1.jpg": "updated"}
+    studio.write({"1.jpg": jpeg(4, "2026:06:20 18:00:00")})
+
+    assert (await studio.run())["1.jpg"]["error"]["code"] == "ambiguous_photo"
+    assert (await studio.client.status(photo_id)).taken_at == "2026-06-20T10:42:00"
+
+
+@pytest.mark.parametrize(
+    ("name", "change"), [("DSC_1.jpg", "updated"), ("DSC_1.png", "new"), ("dsc_1.JPG", "new")]
+)
+async def test_only_the_case_of_the_extension_may_differ(
+    studio: Studio, name: str, change: str
+) -> None:
+    studio.write({"DSC_1.JPG": jpeg(1)})
+    await studio.run()
+    (studio.export / "DSC_1.JPG").unlink()
+    studio.write({name: jpeg(2)})
+    assert column(await studio.run(), "change") == {name: change}
+
+
+@pytest.mark.parametrize("second", ["b/1.jpg", "b/1.JPG"])
+async def test_files_of_a_command_do_not_overwrite_each_other(studio: Studio, second: str) -> None:
+    studio.write({"a/1.jpg": jpeg(1), second: jpeg(2)})
     results = await studio.run(SHOOT, studio.export / "a", studio.export / "b", concurrency=1)
-    assert column(results, "status") == {"a/1.jpg": "done", "b/1.jpg": "failed"}
+    assert column(results, "status") == {"a/1.jpg": "done", second: "failed"}
     assert await studio.has_file(results["a/1.jpg"], jpeg(1))
 
 

@@ -140,7 +140,7 @@ def _errors(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
 
 
 def _notices(tally: Tally, names: Mapping[int, str]) -> Iterator[Text]:
-    """Yield a line for each reason why photos are held or unchecked, and then what to do."""
+    """Yield a line for each reason of a notice, and then what to do."""
     for notice, group in tally.notices.items():
         files = _file_names(group, names, tally.finished)
         yield Text.assemble((notice.state, "yellow"), f"  {files}: {printable(notice.reason)}")

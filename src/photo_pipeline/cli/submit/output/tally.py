@@ -6,16 +6,17 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from photo_pipeline.cli.submit.result import SUCCESSFUL, Ending, PhotoChange, SubmitResult
+from photo_pipeline.cli.submit.takedowns import describe_takedown
 from photo_pipeline.domain.photo import PhotoError
 from photo_pipeline.domain.values.facts.detect import NOT_WANTED, UNSAFE, DetectFacts
 from photo_pipeline.domain.values.moderation import Verdict
-from photo_pipeline.domain.views.document import StatusDocument
 
 MAX_ROWS: Final = 24  # a screenful; more photos are only counted, and JSON lists them all
 MAX_ERRORS: Final = 24
 MAX_NAMES: Final = 10  # file names to print for an error that several files share
 
 _UNCHECKED_STEP: Final = "No gate holds these photos. `photo-pipeline check` names the remedy."
+_LEFT_OUT_STEP: Final = "To upload such a file as a new photo, submit it with --again."
 
 
 @dataclass(slots=True)
@@ -32,14 +33,19 @@ class ResultGroup:
 
 
 class Notice(NamedTuple):
-    """Why a photo is ``held`` or ``unchecked``, which is its *state*, and what to do about it."""
+    """Why a photo has the *state* ``held``, ``unchecked`` or ``left out``, and what to do."""
 
     state: str
     reason: str
     next_step: str | None
 
 
-def _notice_of(document: StatusDocument) -> Notice | None:
+def _notice_of(result: SubmitResult) -> Notice | None:
+    if result.takedown:
+        return Notice("left out", describe_takedown(result.takedown), _LEFT_OUT_STEP)
+    document = result.document
+    if document is None:
+        return None
     moderation = document.moderation
     if moderation is None:
         report = DetectFacts(document.detection or {}).report(UNSAFE)
@@ -89,8 +95,7 @@ class Tally:
                 group.add(index, result.file)
             else:
                 self.other_errors += 1
-        notice = _notice_of(result.document) if result.document else None
-        if notice:
+        if notice := _notice_of(result):
             if notice not in self.notices and len(self.notices) >= MAX_ERRORS:
                 notice = notice._replace(reason="other reasons")
             self.notices.setdefault(notice, ResultGroup()).add(index, result.file)

@@ -1,0 +1,41 @@
+"""Leave out the files whose photos were taken down, because a new photo would undo that."""
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+from photo_pipeline.client import Client
+from photo_pipeline.domain.rules.takedowns import Takedown
+from photo_pipeline.domain.values.status import PhotoStatus
+
+_PAGE_SIZE: Final = "200"  # the API's maximum; only one page of photos with equal bytes is read
+
+ListItem = Mapping[str, Any]
+
+
+class TakenDownError(Exception):
+    """The photo ``photo_id`` has the file's bytes, and was taken down."""
+
+    def __init__(self, photo_id: str, takedown: Takedown) -> None:
+        super().__init__(describe_takedown(takedown))
+        self.photo_id = photo_id
+        self.takedown = takedown
+
+
+def describe_takedown(takedown: Takedown) -> str:
+    return f"{takedown} since its import"
+
+
+async def find_same_bytes(service: Client, sha256: str, owner: str | None) -> list[ListItem]:
+    """Return the photos with these bytes, deleted ones too. Without *owner*, any owner matches."""
+    query = {"sha256": sha256, "status": ",".join(PhotoStatus), "limit": _PAGE_SIZE}
+    if owner:
+        query["owner"] = owner
+    page = await service.call("GET", "photos", query=query)
+    return list(page.get("items", ()))
+
+
+def require_no_takedown(photos: Iterable[ListItem]) -> None:
+    """Raise TakenDownError if one of *photos* was taken down."""
+    for photo in photos:
+        if takedown := photo.get("takedown"):
+            raise TakenDownError(photo["id"], Takedown(takedown))
