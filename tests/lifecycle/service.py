@@ -26,6 +26,7 @@ from contextlib import (
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 from unittest.mock import AsyncMock, patch
 
@@ -44,6 +45,7 @@ from photo_pipeline import roles as roles_module
 from photo_pipeline.api.endpoints.pictures import sizing
 from photo_pipeline.backup.recovery.run import recover
 from photo_pipeline.backup.verify.run import verify
+from photo_pipeline.cli.submit.command import submit
 from photo_pipeline.detectors.inference.model_settings import use_model_settings
 from photo_pipeline.domain.messages.bodies import SizeMessage
 from photo_pipeline.pipeline import extensions, purging
@@ -547,6 +549,15 @@ class Service:
 
     def recover(self, preset: str | None, **options: Any) -> tuple[int, str]:
         return self._command(recover(self._settings, preset=preset, **options))
+
+    def submit(self, name: str, data: bytes, **options: Any) -> tuple[int, str]:
+        """Return the exit status and the output of the operator's import of one file."""
+        headers = {"X-API-Key": self.keys[OPERATOR]}
+        with TemporaryDirectory() as folder:
+            file = Path(folder, name)
+            file.write_bytes(data)
+            command = submit([file], url=self._url, headers=headers, background=True, **options)
+            return self._command(command)
 
     def _command(self, command: Awaitable[int]) -> tuple[int, str]:
         with redirect_stdout(io.StringIO()) as output, redirect_stderr(output):

@@ -35,6 +35,18 @@ def test_imported_photo_obeys_every_request(life):
     life.finish()
 
 
+def test_repeated_import_undoes_no_takedown(life):
+    life.upload(owner=0, with_token=True, preset="public")
+    life.upload(owner=1, with_token=False, preset="public", private=True)
+    life.send_hiding(life.pick(0), "owner")
+    life.reject(number=1, blocklist=False)
+    life.edit(number=2, caller="owner", edit="left half")
+    life.delete(number=3, caller="owner")
+    for number in range(4):
+        life.repeat_import(number=number, preset="public", replaces=number < 2)
+    life.finish()
+
+
 def test_waiting_photo_is_transferred_although_its_watermark_may_name_the_owner(life):
     life.upload_out_of_turn(owner=0, preset="credited", resumable=False, requests=["transfer"])
     life.finish()

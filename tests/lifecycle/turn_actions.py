@@ -2,20 +2,29 @@
 
 The promise: a deferred photo is an ordinary photo that has no picture yet. It counts against the
 quota, obeys every request, and finishes once ``reconcile`` runs, unless it is deleted by then.
+An import that is repeated brings back no photo that was taken down.
 """
 
 from collections.abc import Sequence
+from hashlib import sha256
 
 from hypothesis import strategies as st
-from hypothesis.stateful import rule
+from hypothesis.stateful import precondition, rule
 
-from lifecycle.drawing import at_most_every, owners, presets, rarely
+from lifecycle.drawing import at_most_every, owners, photos, presets, rarely
 from lifecycle.job_actions import has_no_job
 from lifecycle.job_model import Job, end_first_run
 from lifecycle.model import BACK_END, MAX_PHOTOS, MAX_QUEUED, OPERATOR, Photo
 
 requests = st.sampled_from(("hide", "delete", "delete", "undelete", "transfer", "erase"))
 places = st.sampled_from(("import", "import", "turn", "queue"))  # where a new photo waits
+
+
+def is_taken_down(photo: Photo) -> bool:
+    is_hidden = any(request.at > photo.uploaded_at for request in photo.hidings.standing)
+    is_moved = photo.folder is not None  # no upload has a folder
+    is_rejected = photo.verdict == "rejected"
+    return photo.deleted or is_hidden or is_moved or is_rejected or photo.hides_parts
 
 
 class TurnActions:
@@ -41,6 +50,24 @@ class TurnActions:
         """Upload a photo in the background, and send *requests* before it starts."""
         if photo := self.begin_import(owner, preset):
             self.send_before_turn(photo, requests)
+
+    @precondition(lambda self: any(map(is_taken_down, self.library.photos)))
+    @rule(number=photos, preset=presets, replaces=st.booleans())
+    @at_most_every(6)
+    def repeat_import(self, number: int, preset: str, replaces: bool) -> None:
+        """Let ``submit`` import the file of a photo that was taken down, from another folder."""
+        candidates = list(filter(is_taken_down, self.library.photos))
+        photo = candidates[number % len(candidates)]
+        status = self.service.call(OPERATOR, "GET", f"/status/{photo.id}")
+        # An erasure leaves no hash, and neither does the deletion of a photo that a backup lacks.
+        if photo.erased or status["sha256"] != sha256(photo.file.data).hexdigest():
+            return
+        fields = {"owner": status["owner"], "folder": "Copy", "preset": preset}
+        exit_status, output = self.service.submit(
+            status["filename"], photo.file.data, fields=fields, replaces=replaces
+        )
+        assert (exit_status, "left out" in output) == (0, True), f"{photo}: {output}"
+        self.check.accounts()
 
     @has_no_job
     @rule(owner=owners, own=presets, preset=presets, place=places, paused=rarely, in_trash=rarely)
