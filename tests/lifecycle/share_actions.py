@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import precondition, rule
 
 from lifecycle.checks import COMPLAINT, REASON, STATEMENT
-from lifecycle.drawing import at_most_every, callers, owners, photos
+from lifecycle.drawing import at_most_every, owners, photos
 from lifecycle.model import BACK_END, CLEAN, EDITS, VISITOR, Photo
 from lifecycle.pictures import is_grey, read_quadrants
 from lifecycle.share_model import GUEST, SHOOT, Share
@@ -20,6 +20,7 @@ from lifecycle.share_model import GUEST, SHOOT, Share
 MAX_SHARES = 3  # each is checked after every step
 
 views = st.sampled_from((GUEST, GUEST, VISITOR))
+callers = st.sampled_from(("owner", BACK_END))
 
 
 class ShareActions:
