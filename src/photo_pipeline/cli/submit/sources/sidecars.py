@@ -251,6 +251,7 @@ class NamedSidecars:
 
     def _read_in_bucket(self, location: str) -> ExportEntry:
         """Read the sidecars of an S3 object by name: listing its folder may take far longer."""
+        entry = ExportEntry()
         for url in S3Url.parse_source(location):  # percent-decoded, then as written
             _, _, name = url.folder.rpartition("/")
             folder_url = replace(url, folder=url.folder.removesuffix(name))
