@@ -40,6 +40,7 @@ from photo_pipeline.domain.presets.detect import DetectParameters
 
 PRESET: Final = """
 [faces]
+gate = "off"
 watermark = false
 resize.renditions = [{{ name = "whole", longest_side = {side}, format = "png" }}]
 resize.sizes = []

@@ -49,6 +49,7 @@ PHOTOS: Final = (
 """``make bench`` installs them. The samples would flatter the encoder, which was tuned on them."""
 PRESETS: Final = f"""
 [default]
+gate = "off"
 detect.detectors = []
 [{cold_sizes.UNWATERMARKED}]
 watermark = false

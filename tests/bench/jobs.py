@@ -45,7 +45,7 @@ OWNER: Final = "bench"
 
 def presets(*, models: bool) -> str:
     """Return a preset for each mode, with another quality, so that no result is reused."""
-    rest = "" if models else "detect.detectors = []\n"
+    rest = "" if models else 'gate = "off"\ndetect.detectors = []\n'
     tables = [f"[{way}]\nresize.quality = {n}\n{rest}" for n, way in enumerate(WAYS, 70)]
     return "".join([f"[default]\n{rest}", *tables])
 

@@ -28,7 +28,7 @@ WAYS: Final[Mapping[str, Sequence[str]]] = {
 
 ALONE: Final = 15  # photos uploaded to the idle system one by one
 LANES: Final = 8  # concurrent uploads
-WITHOUT_MODELS: Final = "[default.detect]\ndetectors = []\n"
+WITHOUT_MODELS: Final = '[default]\ngate = "off"\ndetect.detectors = []\n'
 OUTCOME_WITHIN_S: Final = 120
 BROWSER: Final = {"Accept": "image/avif,image/webp,image/apng,image/svg+xml,image/*,*/*;q=0.8"}
 

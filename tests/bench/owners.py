@@ -48,6 +48,7 @@ OTHER_PHOTOS: Final = 5
 FEW: Final = 3 * LIMIT  # uploads, of which some are deferred
 PICTURE_SIZE: Final = (320, 240)
 PRESETS: Final = """[default]
+gate = "off"
 resize = { sizes = [], renditions = [{ name = "320", longest_side = 320, format = "jpeg" }] }
 watermark.renditions = ["320"]
 detect = { rendition = "320", detectors = [] }

@@ -37,6 +37,7 @@ from support.waiting import until
 
 PRESET: Final = """
 [{name}]
+gate = "off"
 resize = {{ sizes = [], renditions = [{{ name = "64", longest_side = 64, format = "jpeg" }}] }}
 watermark.renditions = ["64"]
 detect = {{ rendition = "64", detectors = [] }}

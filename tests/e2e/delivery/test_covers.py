@@ -28,6 +28,7 @@ from support.webhook_receiver import Receiver, receiving
 
 PRESETS = """
 [default]
+gate = "off"
 resize.sizes = [320]
 watermark = false
 detect = { detectors = ["codes"], read_text = true }

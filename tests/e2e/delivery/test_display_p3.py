@@ -14,6 +14,7 @@ from support.wide_gamut import PATCHES, display_p3, patch_centres, patches
 
 PRESETS = """
 [default]
+gate = "off"
 resize.sizes = [640]
 watermark = false
 detect.detectors = []

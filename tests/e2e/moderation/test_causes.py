@@ -13,6 +13,7 @@ from support.sites import configured
 
 PRESETS = """
 [default]
+gate = "off"
 resize.sizes = [160]
 watermark = false
 detect = { rendition = "160", detectors = [] }

@@ -12,6 +12,7 @@ from support.servers.processes import Fleet, RoleProcess, new_space
 ROLES = "api,resize,watermark,detect,reconcile"
 LIGHT_PRESET = """\
 [default]
+gate = "off"
 resize.sizes = [320]
 watermark = false
 detect.detectors = []

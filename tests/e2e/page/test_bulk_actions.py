@@ -19,6 +19,7 @@ from support.waiting import until
 CAT = (SAMPLES / "cat-small.jpg").read_bytes()
 BLURRED = """
 [blurred]
+gate = "off"
 resize.sizes = [320]
 watermark = false
 detect = { detectors = ["faces"], blur_faces = ["320"] }

@@ -14,6 +14,7 @@ from support.waiting import until
 
 PRESETS = """\
 [default]
+gate = "off"
 resize.sizes = [640]
 watermark = false
 detect.detectors = []

@@ -8,6 +8,7 @@ from support.servers.processes import Fleet
 
 PRESETS = """\
 [default]
+gate = "off"
 resize.sizes = [320, 160]
 watermark = false
 detect = { detectors = ["faces"], blur_faces = ["160"], unblurred = "signed" }

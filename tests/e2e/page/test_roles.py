@@ -23,6 +23,7 @@ from support.waiting import until
 
 PRESETS = """\
 [default]
+gate = "off"
 resize.sizes = [320]
 watermark = false
 detect.detectors = []

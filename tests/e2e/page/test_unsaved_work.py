@@ -17,6 +17,7 @@ from support.waiting import until
 
 PRESETS = """\
 [default]
+gate = "off"
 resize.sizes = [600]
 watermark = false
 detect.detectors = []

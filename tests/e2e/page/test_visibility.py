@@ -19,6 +19,7 @@ CAT = SAMPLES / "cat-small.jpg"
 NAMES = ".tile .caption"
 PRESETS = """\
 [default]
+gate = "off"
 resize.sizes = [320]
 watermark = false
 detect.detectors = []

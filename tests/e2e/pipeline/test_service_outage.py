@@ -178,7 +178,8 @@ async def test_outage_holds_only_the_photos_that_need_the_stage(
     fleet: Fleet, service: Service, environment: dict[str, str], database: Database, tmp_path: Path
 ) -> None:
     presets = (
-        '[default.detect]\ndetectors = []\n[asked]\nvision = true\n[signed]\nserve = "signed"\n'
+        '[default]\ngate = "off"\ndetect.detectors = []\n'
+        '[asked]\ngate = "hold"\nvision = true\n[signed]\ngate = "hold"\nserve = "signed"\n'
     )
     (tmp_path / "presets.toml").write_text(presets)
     (tmp_path / "photo_vision.py").write_text(STAGE.replace('"160"', '"320"'))

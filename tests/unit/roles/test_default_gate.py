@@ -41,13 +41,31 @@ def settings_with(folder: Path, presets: str, **variables: str) -> Settings:
         ('"*".gate = "off"\nshop.gate = "block"', "off block off"),
         ("default.detect = false\n[shop]", "off hold hold"),
         ('default.gate = "block"\nshop.detect = false', "block off block"),
-        ('shop.detect.detectors = ["faces"]', "hold off hold"),
+        ('shop.detect.detectors = ["faces"]', "hold hold hold"),
+        ('default.gate = "block"\nshop.detect.detectors = []', "block block block"),
     ],
 )
 def test_preset_has_the_gate_that_default_names_or_else_hold(tmp_path, presets, gates) -> None:
     found = presets_file.read_plans(settings_with(tmp_path, presets)).presets
 
     assert [found.named(name).gate for name in ("default", "shop", "web")] == gates.split()
+
+
+@pytest.mark.parametrize(
+    ("lines", "detectors"),
+    [
+        ('detect.detectors = ["faces"]', {"faces", "unsafe"}),
+        ('detect.detectors = []\ngate = "hold"', {"unsafe"}),
+        ('detect.detectors = "labels, faces, objects"', {"labels", "faces", "objects", "unsafe"}),
+        ('detect.detectors = ["faces"]\ngate = "off"', {"faces"}),
+    ],
+)
+def test_gate_adds_the_detector_unsafe(tmp_path: Path, lines: str, detectors: set[str]) -> None:
+    presets = presets_file.read_plans(settings_with(tmp_path, f"[shop]\n{lines}")).presets
+
+    parameters = DetectParameters.model_validate(presets.named("shop").stages["detect"])
+
+    assert parameters.wanted.keys() == detectors
 
 
 def test_stored_preset_without_a_gate_keeps_none_and_is_outdated(tmp_path: Path) -> None:

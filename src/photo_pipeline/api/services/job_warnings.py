@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 
 from photo_pipeline.api.services import Services
-from photo_pipeline.domain.presets.preset import Presets
 from photo_pipeline.domain.rules.index_keys import preset_key
 from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.runtime.text.user_input import find_word
@@ -26,29 +25,19 @@ async def reprocessing_warnings(
     names = await counts.preset_names()
     if selected_presets is not None:
         names = [name for name in names if find_word(name, selected_presets)]
+    known = {preset.name for preset in services.plans.presets}
     for name in names:
-        consequence = _consequence(name, services.plans.presets)
-        if consequence is None:
+        if name in known:
             continue
         selection = Selection(statuses=NOT_DELETED, keys=((preset_key(name),),))
         count = await counts.selected(selection)  # None if counting takes too long
         if count != 0:
             warnings.append(
-                f"the presets file lacks the preset {name!r} of {_photos(count)}, {consequence}; "
+                f"the presets file lacks the preset {name!r} of {_photos(count)}, "
+                "so no change of the file reaches them; "
                 f"add that preset to the file, or run reprocess --preset {name} --to NAME"
             )
     return warnings
-
-
-def _consequence(name: str, presets: Presets) -> str | None:
-    """Return why the file does not reach the photos with the preset *name*, or None if it does."""
-    if name in presets.own_names:
-        return None
-    if all(preset.name != name for preset in presets):
-        return "so no change of the file reaches them"
-    if presets.has_shared_lines:
-        return 'and a built-in preset gets no line of ["*"]'
-    return None
 
 
 def _photos(count: int | None) -> str:

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any, Final
 
 from photo_pipeline.domain.presets.checks import checks_of, merged_checks
+from photo_pipeline.domain.presets.detect import PICTURE_PARAMETERS
 from photo_pipeline.domain.presets.narrowing import narrowed
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.presets.restrictions import (
@@ -30,16 +31,6 @@ from photo_pipeline.domain.values.stage import ORIGINAL
 _RESIZE: Final = "resize"
 _WATERMARK: Final = "watermark"
 _DETECT: Final = "detect"
-_PICTURE_PARAMETERS: Final = (
-    "rendition",
-    "blur_faces",
-    "blur_plates",
-    "blur_score",
-    "blur_encoding",
-    "source_qualities",
-    "unblurred",
-)
-"""The parameters of ``detect`` that depend on the preset's renditions, or restrict them."""
 _WATERMARKED_PICTURES: Final = ("renditions", "unmarked")
 """The parameters of ``watermark`` that decide which pictures exist, and who gets them."""
 
@@ -222,7 +213,7 @@ def _with_checks(base: Preset, checks: StoredStages) -> Preset:
 def _detection(base: Preset, checks: StoredStages) -> dict[str, Any]:
     """Return the parameters of ``detect`` that apply *checks* to the pictures of *base*."""
     of_base = base.stages.get(_DETECT, {"rendition": ORIGINAL})
-    parameters = _mixed(checks[_DETECT], of_base, _PICTURE_PARAMETERS)
+    parameters = _mixed(checks[_DETECT], of_base, PICTURE_PARAMETERS)
     if BLUR_FACES in blur_lists(base.stages):
         return _with_face_search(parameters, of_base)
     return parameters

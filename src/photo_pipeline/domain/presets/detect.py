@@ -47,6 +47,17 @@ RULE_NAME: Final = re.compile(r"\w[\w -]{0,63}")
 CONTACT_KINDS: Final = ("phone", "email", "url", "handle")
 MAX_REVIEW_WORDS: Final = 1000  # every photo stores its preset
 
+PICTURE_PARAMETERS: Final = (
+    "rendition",
+    "blur_faces",
+    "blur_plates",
+    "blur_score",
+    "blur_encoding",
+    "source_qualities",
+    "unblurred",
+)
+"""The parameters that depend on the preset's renditions, or restrict them."""
+
 PhraseVectors = Mapping[str, str] | str
 """The vector of each phrase (float16, in hexadecimal digits), or why there are none."""
 
@@ -131,9 +142,9 @@ class DetectParameters(Parameters):
     default is the next larger size, or else the largest size, or else the original.
     """
     detectors: Annotated[tuple[DetectorName, ...], Field(max_length=MAX_DETECTORS)] = _ALL
-    """The detectors to run. A detector whose model is missing is reported as `not_run`. `GET
-    /presets` shows the default as `labels`, `faces`, `unsafe`, `objects`, in this order. Default:
-    all."""
+    """The detectors to run; a gate adds `unsafe`. A detector whose model is missing is reported as
+    `not_run`. `GET /presets` shows the default as `labels`, `faces`, `unsafe`, `objects`, in this
+    order. Default: all."""
     min_label: Annotated[float, Field(ge=0.05, le=1)] = 0.15
     """The lowest score of a label."""
     min_group: Annotated[float, Field(ge=0.1, le=1)] = 0.4
@@ -301,6 +312,11 @@ class DetectParameters(Parameters):
     def completed(self, _pictures: Sequence[str], earlier: StoredStages) -> Self:
         qualities = source_qualities(earlier, self.renditions_to_blur)
         return self.model_copy(update={"source_qualities": qualities})
+
+    def with_detector(self, name: str) -> Self:
+        if name in self._chosen:
+            return self
+        return self.model_copy(update={"detectors": (*self.detectors, name)})
 
     @property
     def renditions_to_blur(self) -> tuple[str, ...]:

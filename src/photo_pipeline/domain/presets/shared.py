@@ -1,4 +1,4 @@
-"""The table ``["*"]`` of a presets file, which has the defaults of the site's own presets.
+"""The table ``["*"]`` of a presets file, which has the defaults of the site's presets.
 
 The tables are merged when the file is read, so a photo stores only the result.
 """
@@ -6,6 +6,11 @@ The tables are merged when the file is read, so a photo stores only the result.
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final
 
+from photo_pipeline.domain.presets.built_in import (
+    holding_every_photo,
+    holding_warning,
+    with_shared_checks,
+)
 from photo_pipeline.domain.presets.overrides import TablePair, tables_to_merge
 from photo_pipeline.domain.presets.preset import Presets, validate_presets
 from photo_pipeline.domain.presets.warnings import PresetWarning
@@ -32,20 +37,24 @@ def make_site_presets(built_in: Tables, own: Tables, stages: Mapping[str, Stage[
         own.setdefault(DEFAULT_PRESET, {})
     pairs = {name: tables_to_merge(shared, table, stages) for name, table in own.items()}
     merged = {name: _merged_preset(pair) for name, pair in pairs.items()}
-    result = validate_presets({**built_in, **merged}, stages)
+    tables = {**built_in, **merged}
+    not_replaced = [name for name in built_in if name not in own]
+    for name in not_replaced:
+        tables[name] = with_shared_checks(built_in[name], shared, stages)
+    result = validate_presets(tables, stages)
+    # Lines that suit the own presets may not suit a built-in one. The file must open anyway.
+    unsuited = [name for name in not_replaced if name not in result.presets]
+    if unsuited:
+        tables |= {name: holding_every_photo(built_in[name], shared) for name in unsuited}
+        result = validate_presets(tables, stages)
     # What the shared table gets wrong alone is reported once, and not for each preset.
     alone = validate_presets({DEFAULT_PRESET: shared}, stages)
     if result.errors:
-        errors = (_attributed(error, alone.errors, own) for error in result.errors)
+        errors = (_attributed(error, alone.errors, tables) for error in result.errors)
         raise InvalidPresetError("; ".join(dict.fromkeys(errors)))
-    warnings = _attributed_warnings(result.warnings, alone.warnings, own)
-    return Presets(
-        result.presets,
-        warnings,
-        own_names=own,
-        has_shared_lines=bool(shared),
-        gated_by_default=result.gated_by_default,
-    )
+    warnings = _attributed_warnings(result.warnings, alone.warnings, tables)
+    warnings += map(holding_warning, unsuited)
+    return Presets(result.presets, warnings, own, gated_by_default=result.gated_by_default)
 
 
 def _merged_preset(tables: TablePair) -> Any:
@@ -68,9 +77,9 @@ def _merged(shared: Any, own: Any) -> Any:
     return merged
 
 
-def _attributed(text: str, of_shared: Collection[str], own_names: Iterable[str]) -> str:
-    """Put ``*`` in place of the own preset that begins *text*, if the shared table has *text*."""
-    for name in own_names:
+def _attributed(text: str, of_shared: Collection[str], names: Iterable[str]) -> str:
+    """Put ``*`` in place of the preset that begins *text*, if the shared table has *text*."""
+    for name in names:
         rest = text.removeprefix(name)
         if rest.startswith(_SEPARATORS) and DEFAULT_PRESET + rest in of_shared:
             return OWN_PRESETS + rest
@@ -78,8 +87,8 @@ def _attributed(text: str, of_shared: Collection[str], own_names: Iterable[str])
 
 
 def _attributed_warnings(
-    warnings: Iterable[PresetWarning], of_shared: Collection[PresetWarning], own: Tables
+    warnings: Iterable[PresetWarning], of_shared: Collection[PresetWarning], tables: Tables
 ) -> list[PresetWarning]:
     shared_keys = [each.key for each in of_shared]
-    renamed = (each._replace(key=_attributed(each.key, shared_keys, own)) for each in warnings)
+    renamed = (each._replace(key=_attributed(each.key, shared_keys, tables)) for each in warnings)
     return list(dict.fromkeys(renamed))

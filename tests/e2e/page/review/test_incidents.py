@@ -20,6 +20,7 @@ from support.waiting import until
 
 PRESETS = """\
 [default]
+gate = "off"
 resize.sizes = [320, 900]
 watermark = false
 detect.detectors = []

@@ -81,19 +81,14 @@ async def test_warns_while_the_file_is_not_loaded(
 
 
 async def test_names_the_stored_presets_that_the_file_lacks(
-    reprocess: Reprocess, world: World, plans: Plans, file: Path
+    reprocess: Reprocess, world: World, plans: Plans
 ) -> None:
     for name in ("default", "shop", "web", "web"):
         await store(world, plans.presets.named(name))
     await store(world, Preset(name="shop-old", stages={}))
     await store(world, Preset(name="erased", stages={}), PhotoStatus.DELETED)
 
-    renamed, built_in = await reprocess("--outdated")
+    (renamed,) = await reprocess("--outdated")
     assert "lacks the preset 'shop-old' of 1 photo, so no change" in renamed
-    assert "lacks the preset 'web' of 2 photos, and a built-in preset" in built_in
-    assert await reprocess("--outdated", "--preset", "WEB") == [built_in]
+    assert await reprocess("--outdated", "--preset", "WEB") == []
     assert await reprocess("--outdated", to="shop") == []
-
-    replace(file, "[shop]")  # without shared lines, a built-in preset misses nothing
-    await until(lambda: not plans.presets.has_shared_lines)
-    assert await reprocess("--owner", "nobody") == [renamed]

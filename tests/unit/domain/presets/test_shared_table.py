@@ -36,12 +36,12 @@ def versions(presets: Presets) -> dict[str, str]:
     return {preset.name: preset.version for preset in presets}
 
 
-def test_only_own_presets_get_the_shared_lines(read) -> None:
+def test_only_own_presets_get_all_shared_lines(read) -> None:
     presets = read(f"{SHARED}{AVATAR}[web]\n")
 
-    checked = {each.name for each in presets if each.stages["detect"].get("review_text")}
-    assert checked == presets.own_names == {"default", "avatar", "web"}
-    assert presets.named("print-proof") == read("").named("print-proof")
+    clean = {each.name for each in presets if "watermark" not in each.stages}
+    assert clean == presets.own_names == {"default", "avatar", "web"}
+    assert all(each.stages["detect"].get("review_text") for each in presets)
     assert "watermark" not in presets.named("default").description
 
 
@@ -171,7 +171,8 @@ def test_shared_line_equals_that_line_in_each_preset(read, seed) -> None:
 
     while shared:  # remove the lines one by one
         repeated = {name: shared | lines for name, lines in own.items()}
-        assert list(read(as_toml(own | {"*": shared}))) == list(read(as_toml(repeated)))
+        with_star, without_star = read(as_toml(own | {"*": shared})), read(as_toml(repeated))
+        assert list(map(with_star.named, own)) == list(map(without_star.named, own))
         shared.popitem()
 
 
