@@ -14,7 +14,9 @@ from support.waiting import until
 
 PRESETS = """\
 [default]
+gate = "off"
 resize.sizes = [480, 240]
+watermark = true
 detect.detectors = []
 """
 CACHED = "may keep their copy for a day or longer"

@@ -193,11 +193,14 @@ async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
     stored: Stored, fleet: Fleet, database: Database, tmp_path: Path
 ) -> None:
     environment = {**stored.settings, **stored.review_stage(), "PHOTO_UNDERSTANDING": "tags"}
+    presets_text = Path(environment["PHOTO_PRESETS_FILE"]).read_text()
+    # This preset has only a thumbnail, which would lose its watermark.
+    presets_text = presets_text.replace("[held]\n", "[held]\nwatermark = true\n")
     if stored.has_legacy_defaults:  # the default gate would add verdicts
-        presets_text = Path(environment["PHOTO_PRESETS_FILE"]).read_text()
-        presets_file = tmp_path / "presets.toml"
-        presets_file.write_text(f'{presets_text}\n[default]\ngate = "off"\n')
-        environment["PHOTO_PRESETS_FILE"] = str(presets_file)
+        presets_text += '\n[default]\ngate = "off"\n'
+    presets_file = tmp_path / "presets.toml"
+    presets_file.write_text(presets_text)
+    environment["PHOTO_PRESETS_FILE"] = str(presets_file)
     api = await fleet.start_api("api,workers,reconcile", environment=environment)
     # The rules of the preset "thresholds" need the text model, so a job without it must fail them.
     photos = [photo for name, photo in stored.photos.items() if name != "with_thresholds"]
@@ -404,7 +407,10 @@ async def test_reprocessing_removes_the_false_copyright(stored: Stored, fleet: F
     assert "approved" in map(_verdict, watermarked)
     for old in watermarked:
         new = await fleet.status(api, old["id"])
-        assert re.fullmatch(r"© \d{4}( Ann Lee)?", new["facts"]["watermark"]["text"])
+        if old["preset"] == "held":  # it has only a thumbnail, and asks for no watermark
+            assert "watermark" not in new["facts"]
+        else:
+            assert re.fullmatch(r"© \d{4}( Ann Lee)?", new["facts"]["watermark"]["text"])
         assert _verdict(new) == (_verdict(old) or "passed")  # the default gate has judged it
         new_by_name = {r["name"]: r for r in new["renditions"]}
         for before in (r for r in old["renditions"] if r["stage"] == "resize"):

@@ -47,20 +47,24 @@ def default_to_watermark(pictures: Sequence[str], earlier: StoredStages) -> tupl
     return tuple(dict.fromkeys([*first, *large]))[:MAX_RENDITIONS]
 
 
+def has_only_thumbnails(stages: StoredStages, installed: Mapping[str, Stage[Any]]) -> bool:
+    sides = _sides_with_copies(stages, installed)
+    return max(sides.values(), default=inf) <= MAX_THUMBNAIL_SIDE
+
+
 def visitor_renditions(
     stages: StoredStages, installed: Mapping[str, Stage[Any]]
 ) -> tuple[str, ...]:
     """Return the renditions that ``unmarked = "redirected"`` leaves unrestricted.
 
-    These have a watermark, or are smaller than every watermarked rendition. A copy counts as large
-    as its largest source, and has a watermark if all of its sources have one.
+    These have a watermark, or are smaller than every watermarked rendition. A copy has a watermark
+    if all of its sources have one.
     """
     if unmarked_access(stages) != REDIRECTED:
         return ()
-    sides = longest_sides(stages)
+    sides = _sides_with_copies(stages, installed)
     watermarked: set[str] = set()
     for stage, copy, sources in _copies(stages, installed):
-        sides[copy] = max((sides.get(name, inf) for name in sources), default=0)
         if stage == "watermark" or watermarked.issuperset(sources):
             watermarked.add(copy)
     limit = min((sides.get(name, inf) for name in watermarked_sources(stages)), default=inf)
@@ -71,6 +75,16 @@ def longest_sides(stages: StoredStages) -> dict[str, float]:
     """Return the longest side that the preset names for each rendition of ``resize``."""
     all_bounds = rendition_bounds(stages)
     return {name: max(filter(isfinite, bounds)) for name, bounds in all_bounds.items()}
+
+
+def _sides_with_copies(
+    stages: StoredStages, installed: Mapping[str, Stage[Any]]
+) -> dict[str, float]:
+    """Return the longest side of every rendition. A copy counts as large as its largest source."""
+    sides = longest_sides(stages)
+    for _, copy, sources in _copies(stages, installed):
+        sides[copy] = max((sides.get(name, inf) for name in sources), default=0)
+    return sides
 
 
 def _copies(

@@ -150,7 +150,7 @@ def test_a_preset_can_withhold_everything_without_a_watermark() -> None:
 def test_a_preset_can_reserve_pictures(
     tables: Any, withheld: tuple[str, ...], reserved: tuple[str, ...]
 ) -> None:
-    preset = _presets({"a": {"resize": {"sizes": [640]}, **tables}}).named("a")
+    preset = _presets({"a": {"resize": {"sizes": [640]}, "watermark": True, **tables}}).named("a")
     assert {name for name in preset.withheld if preset.withholds(name)} == set(withheld)
     assert set(preset.reserved) == set(reserved)
     # The query for public photos relies on this.
@@ -177,7 +177,7 @@ def _stages(**tables: Any) -> dict[str, Any]:
     ],
 )
 def test_defaults_follow_the_sizes(resize: Any, watermarked: list[str], detected: str) -> None:
-    stages = _stages(resize=resize)
+    stages = _stages(resize=resize, watermark=True)
     assert stages["watermark"]["renditions"] == watermarked
     assert stages["detect"]["rendition"] == detected
 

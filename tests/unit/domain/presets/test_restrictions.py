@@ -133,7 +133,7 @@ def test_trash_is_as_restricted_as_both_presets() -> None:
 
 
 def test_signed_photo_takes_the_pictures_of_a_public_preset() -> None:
-    new = preset({"resize": {"sizes": [99]}})
+    new = preset({"resize": {"sizes": [99]}, "watermark": True})
 
     chosen = preset_in_trash(preset({"serve": "signed"}), new)
 

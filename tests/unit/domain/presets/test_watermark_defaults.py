@@ -39,10 +39,46 @@ def public_and_clean(preset: Preset) -> set[str]:
     ],
 )
 def test_every_rendition_above_a_thumbnail_gets_a_watermark(sizes, expected, public) -> None:
-    preset = preset_with({"resize.sizes": sizes})
+    preset = preset_with({"resize.sizes": sizes, "watermark": True})
 
     assert watermarked(preset) == expected
     assert public_and_clean(preset) == public
+
+
+@pytest.mark.parametrize(
+    "keys", [{}, {"resize.delivery": True}, {"resize.renditions": {"name": "a", "width": 640}}]
+)
+def test_preset_with_only_thumbnails_gets_no_watermark(keys) -> None:
+    keys = {"resize.sizes": [256]} | keys
+
+    assert preset_with(keys) == preset_with(keys | {"watermark": False})
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        {"watermark": True},
+        {"Watermark.opacity": 0.6},
+        {"detect.blur_faces": ["256-watermarked"]},
+        {"resize.sizes": [641, 256]},
+    ],
+)
+def test_thumbnail_keeps_a_watermark_that_its_preset_needs(keys) -> None:
+    assert "256" in watermarked(preset_with({"resize.sizes": [256]} | keys))
+
+
+def test_copy_of_the_original_is_no_thumbnail() -> None:
+    stages = {"resize": STAGES["resize"], "poster": tiny_stage(ORIGINAL, "poster")} | STAGES
+
+    preset = make_presets({"avatar": {"resize": {"sizes": [256]}}}, stages).named("avatar")
+
+    assert watermarked(preset) == ["256", "poster"]
+
+
+def test_owners_edit_keeps_the_stored_watermark_of_a_thumbnail() -> None:
+    stored = preset_with({"resize.sizes": [256], "watermark": True})
+
+    assert preset_for_owner(stored, preset_with({"resize.sizes": [256]})) == stored
 
 
 def test_web_keeps_its_small_pictures_and_its_animation_public() -> None:
