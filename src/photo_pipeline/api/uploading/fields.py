@@ -24,6 +24,9 @@ FIELD_BYTES: Final = 16 * 1024  # the size limit of one field; enough for metada
 MAX_ALT_TEXT_LENGTH: Final = 1000  # characters; renditions have the same limit
 MAX_METADATA_DEPTH: Final = 32  # MongoDB allows 100 levels, including the enclosing document
 
+UNSET: Final = ("undefined", "null")
+"""JavaScript turns a missing value into these texts, as Uppy does with each unset field."""
+
 MIN_FIELD_SIMILARITY: Final = 0.85
 """``backgroud`` is a misspelt ``background``; ``backgroundColor`` is not."""
 
@@ -33,6 +36,11 @@ FORMAT_HINTS: Final = {
     "focal_point": "send 'focal_point' as one text, such as 0.5,0.4",
 }
 """By field, how to send an object or a list, which HTTP libraries split into several fields."""
+
+_VISIBILITY_NAME: Final = re.compile(
+    r"(?:^|[.\[])(?:is[_-]?)?(public|hidden|visibility)[\[\]0-9]*$", re.IGNORECASE
+)
+"""This matches ``isPublic`` and ``photo[hidden]``, but neither ``public_id`` nor ``_hidden``."""
 
 
 def parse_focal_point(value: str) -> tuple[float, float] | None:
@@ -115,6 +123,18 @@ def parse_switch(name: str, value: str) -> bool:
         return parse_boolean(value)
     except ValueError as error:
         raise InvalidRequestError(f"{name} {error}") from None
+
+
+def may_mean_private(name: str, value: str) -> bool:
+    """Return whether an ignored field, such as ``public=false``, seems to hide the photo."""
+    found = _VISIBILITY_NAME.search(name)
+    if found is None or clean(value).lower() in ("", "public", *UNSET):
+        return False
+    hiding_value = found[1].lower() == "hidden"
+    try:
+        return parse_boolean(value) is hiding_value
+    except ValueError:  # such as "private" or "friends"
+        return True
 
 
 def parse_metadata(value: str) -> dict[str, Any]:

@@ -22,7 +22,7 @@ MAX_METADATA_BYTES: Final = FIELD_BYTES + BODY_BYTES
 
 _INTERNAL: Final = (
     *("texts", "folder_of_file", "private_is_fixed"),
-    *("received", "used", "ignored", "unset", "ignored_presets"),
+    *("received", "used", "ignored", "unset", "ignored_presets", "hiding_fields"),
 )
 """These attributes of a ``Form`` are not fields that a client sends."""
 _FORM_FIELDS: Final = sorted(each.name for each in fields(Form) if each.name not in _INTERNAL)

@@ -23,6 +23,13 @@ pytestmark = pytest.mark.mongodb
         {"isPrivate": "true", "private": "false"},
         {"path": "/upload/?is_private=true"},
         {"path": "/upload/?private=maybe"},
+        {"public": "false"},
+        {"photo[isPublic]": "0", "private": "false"},
+        {"Hidden": "on"},
+        {"visibility": "private"},
+        {"visibility": "friends"},
+        {"path": "/upload/?public=no"},
+        {"path": "/upload/?hidden"},
     ],
     ids=str,
 )
@@ -40,7 +47,9 @@ async def test_refusal_beside_a_valid_private_names_the_other_field(key) -> None
     assert "remove or rename that field" in problem["detail"]
 
 
-@pytest.mark.parametrize("metadata", ['{"private":"maybe"}', '{"isPrivate":true}'])
+@pytest.mark.parametrize(
+    "metadata", ['{"private":"maybe"}', '{"isPrivate":true}', '{"public":false}']
+)
 async def test_ignored_privacy_in_the_metadata_of_filepond_is_refused(key, metadata) -> None:
     form = aiohttp.FormData({"file": metadata})
     form.add_field("file", PHOTO, filename="draft.jpg")
@@ -56,9 +65,18 @@ async def test_clear_privacy_is_accepted(key) -> None:
         (key, {"path": "/upload/?private=false"}),
         (key, {"is_private": "true", "private": "true"}),
         (public_only, {"private": "true"}),
+        (key, {"public": "true", "hidden": "false", "visibility": "Public"}),
+        (key, {"public": "undefined", "hidden": "", "public_id": "0", "_hidden": "on"}),
+        (key, {"public": "false", "private": "true"}),
     ]:
         status, response = await sender.upload(PHOTO, **fields)
         assert status == 202, response
+
+
+@pytest.mark.parametrize("metadata", [f"public {b64encode(b'false').decode()}", "hidden"])
+async def test_hiding_field_is_refused_by_tus(key, metadata) -> None:
+    headers = {"Tus-Resumable": "1.0.0", "Upload-Length": "9", "Upload-Metadata": metadata}
+    assert "private=true" in (await key.json("/tus/", "POST", 400, headers=headers))["detail"]
 
 
 async def test_ignored_privacy_is_refused_by_tus_and_upload_urls(key) -> None:

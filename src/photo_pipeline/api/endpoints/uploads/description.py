@@ -86,7 +86,7 @@ _FIELDS: Final[Json] = {
     "private": {
         "type": "boolean",
         "description": "Hide the photo: its pictures need a signed URL, a key or a token. An "
-        "unusable value or a name such as `is_private` gets `400`.",
+        "unusable value, a name such as `is_private`, or `public=false` gets `400`.",
         "default": False,
     },
     "background": {
