@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
-from typing import Final
+from typing import Any, Final
 
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.search.photo_choice import (
@@ -15,14 +15,20 @@ from photo_pipeline.api.services.search.photo_choice import (
     refuse_negations,
     sole_job_in,
 )
+from photo_pipeline.api.services.search.photo_query import PhotoTerms
 from photo_pipeline.domain.rules.runs.confirmation import UNDO_TERMS
 from photo_pipeline.domain.rules.runs.job import OPPOSITES, JobAction, StoredJob
 from photo_pipeline.domain.values.claims import Claim
 from photo_pipeline.errors import UnknownJobError
+from photo_pipeline.runtime.http.validation import find_parameter
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 
 _ONLY_IN_TRASH: Final = (JobAction.RESTORE, JobAction.EMPTY_TRASH)
 _REACH_THE_TRASH: Final = (JobAction.DELETE, JobAction.HIDE, JobAction.UNHIDE, JobAction.REPROCESS)
+_TERM_NAMES: Final = tuple(
+    field.alias or name for name, field in PhotoTerms.model_fields.items() if name != "metadata"
+)
+"""The names in ``metadata`` are the client's own, so they keep their spelling."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,6 +47,7 @@ async def photos_of_job(
     """Return the photos that *terms* select for *action*, or raise InvalidRequestError."""
     refuse_negations(terms, services)
     undone = await _job_to_undo(action, terms, services)
+    terms = _with_standard_names(terms)
     if undone is None:
         return await _matching_photos(action, terms, confirmation, services, now)
     if undone.finished_at is None or undone.needs_work:  # a stopped job ends its active photos
@@ -49,6 +56,22 @@ async def photos_of_job(
     else:
         photos = await _matching_photos(action, terms, confirmation, services, now)
     return replace(photos, undone_claim=undone.claim)
+
+
+def _with_standard_names(terms: Terms) -> Terms:
+    """Return *terms* with the parser's names, such as ``keyword`` for ``key_word``."""
+    renamed: dict[str, Any] = {}
+    for sent_name, value in terms.items():
+        name = find_parameter(sent_name, _TERM_NAMES) or sent_name
+        if name in renamed:  # it was sent in two spellings
+            renamed[name] = [*_as_list(renamed[name]), *_as_list(value)]
+        else:
+            renamed[name] = value
+    return renamed
+
+
+def _as_list(value: Any) -> list[Any]:
+    return value if isinstance(value, list) else [value]
 
 
 async def _matching_photos(

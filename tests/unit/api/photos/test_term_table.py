@@ -212,4 +212,4 @@ async def test_deletion_spares_similar_folders_in_the_trash(client: Client, worl
 def test_erasure_removes_exactly_the_personal_terms() -> None:
     for name, term in (TERMS | DELETION_TERMS).items():
         is_erased = erased_terms(term.in_job) != term.in_job
-        assert is_erased == term.is_personal, f"{name}: see _TEXT_TERM"
+        assert is_erased == term.is_personal, f"{name}: see _HARMLESS_TERMS"

@@ -8,6 +8,7 @@ from photo_pipeline.domain.photo import Erasure, Photo, StageSlot, TimelineEntry
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.values.status import REVIEW_EVENTS, EventType
 from photo_pipeline.domain.values.trace_context import trace_of
+from photo_pipeline.runtime.text.user_input import find_word
 
 ERASED: Final = "erased"
 """Replaces a text that must not be empty."""
@@ -21,11 +22,13 @@ NO_FILE: Final[Mapping[str, Any]] = {
 KEPT_FROM_OWNERS: Final = REVIEW_EVENTS | {EventType.PHOTO_DELETED, EventType.PHOTO_RESTORED}
 """The timeline entries that an owner cannot erase. They have nothing that the owner supplied."""
 
-_TEXT_TERM: Final = re.compile(
-    r"(?P<first_word>owner|q|folder|file[\W_]*name|keyword|batch|creator|sha256|metadata)\b",
-    re.IGNORECASE,
+_HARMLESS_TERMS: Final = (
+    *("id", "ids", "copies_of", "deleted_by_job", "hidden_by_job"),
+    *("from", "to", "deleted_from", "deleted_to", "taken_from", "taken_to"),
+    *("preset", "outdated", "status", "stage", "error", "fingerprint", "public", "restorable"),
+    *("label", "faces", "color", "match", "source", "alt_text", "rating"),
 )
-"""The search terms whose values may be personal data of a photo or its owner."""
+"""The value of every other term of a job may be personal data of a photo or its owner."""
 
 
 def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
@@ -64,16 +67,22 @@ def _erased_entry(entry: TimelineEntry, erasure: Erasure) -> TimelineEntry:
     return TimelineEntry(at=entry.at, type=entry.type, stage=entry.stage)
 
 
+def is_harmless_term(name: str) -> bool:
+    """Return whether an erasure leaves the term *name*. A stored job may have any spelling."""
+    return find_word(name, _HARMLESS_TERMS) is not None
+
+
 def erased_terms(terms: Mapping[str, Any]) -> dict[str, Any]:
     """Return the search terms of a job without the values that may be personal data."""
     kept = {}
     erased = {}
     for name, value in terms.items():
-        if found := _TEXT_TERM.match(name):
-            # The name of a term may be personal too, so "metadata.email" becomes just "metadata".
-            erased[found["first_word"]] = ERASED
-        else:
+        if is_harmless_term(name):
             kept[name] = value
+        else:
+            # The name of a term may be personal too, so "metadata.email" becomes just "metadata".
+            outer_name, *_ = re.split(r"[.\[]", name)
+            erased[outer_name] = ERASED
     return kept | erased
 
 

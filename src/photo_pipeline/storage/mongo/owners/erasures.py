@@ -65,7 +65,7 @@ class MongoErasures:
             await MongoUploadCounts(self._database).erase(daily_counter(owner))
             async for job in self._jobs.find({"_id": {"$lt": job_id}}, ["photos"]):
                 if mentions(json.loads(job["photos"]), owner):
-                    await self._erase_terms(job)
+                    await self.erase_terms_of(job)
 
     async def remember_owner(self, owner_hash: str, at: datetime) -> None:
         """Record permanently that an owner was erased at *at*."""
@@ -87,13 +87,15 @@ class MongoErasures:
             job_ids = await self._database["job_photos"].distinct("job", listing_any(photo_ids))
             except_owner_erasures = {"_id": {"$in": job_ids}, "owner_hash": None}
             async for job in self._jobs.find(except_owner_erasures, ["photos"]):
-                await self._erase_terms(job)
+                await self.erase_terms_of(job)
 
-    async def _erase_terms(self, job: client.Document) -> None:
+    async def erase_terms_of(self, job: client.Document) -> None:
+        """Erase the terms of a stored *job*, of which only the field ``photos`` is needed."""
         terms = erased_terms(json.loads(job["photos"]))
         # Increment the revision, so that a running job cannot write ``last_error`` back.
         update = {
             "$set": {"photos": json.dumps(terms), "terms_hash": None, "last_error": None},
+            "$unset": {"ambiguous_words": ""},
             "$inc": {"revision": 1},
         }
         await self._jobs.update_one({"_id": job["_id"]}, update)
