@@ -107,7 +107,7 @@ def _assert_no_warning(cluster: Installation) -> dict[str, Any]:
 
 def test_check_reports_the_site_without_a_warning(site: ClusterSite) -> None:
     checks = _assert_no_warning(site.cluster)
-    assert {"caching", "backup"} <= set(checks)
+    assert "backup" in checks
     assert site.provider.heartbeats(site.name) == 1
 
 

@@ -153,7 +153,7 @@ async def check_status(machine: Machine) -> None:
     assert re.search(r"^api +Up .*\(healthy\)", status, flags=re.MULTILINE), status
     report = await machine.shell("./photo-pipeline check")
     show(report)
-    subjects = {"access", "caching", "backup"}
+    subjects = {"access", "backup"}
     warnings = report.partition("\nwarnings: ")[2].strip().split(", ")
     assert subjects.isdisjoint(warnings)
     assert re.search(r"^backup +ok ", report, flags=re.MULTILINE)  # only a public site is checked

@@ -253,6 +253,13 @@ def test_each_api_process_gets_a_cpu() -> None:
     assert int(api["mem_limit"]) == 3 * int(SERVICES["api"]["mem_limit"])
 
 
+def test_api_gets_the_purge_url_without_its_token() -> None:
+    purges = {"PHOTO_PURGE_URLS": "https://cdn.example", "PHOTO_PURGE_TOKEN": "hush"}
+    api = read_compose(ROOT / "compose.yml", **purges)["services"]["api"]
+    assert read_settings(api["environment"]).http.gated_max_age_s == 300
+    assert "hush" not in str(api)
+
+
 def test_varnish_is_purged_on_a_port_that_is_not_published() -> None:
     files = (ROOT / "compose.yml", ROOT / "deploy/compose/varnish.yml")
     varnish = read_compose(*files)["services"]["varnish"]

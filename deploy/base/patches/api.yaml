@@ -9,6 +9,10 @@ spec:
       terminationGracePeriodSeconds: 50
       containers:
         - name: photo-pipeline
+          env:
+            # With a purge URL, a CDN may keep moderated pictures. Only notify gets the token.
+            - name: PHOTO_PURGE_URLS
+              valueFrom: {secretKeyRef: {name: photo-purge, key: urls, optional: true}}
           ports:
             - {name: http, containerPort: 8000}
           lifecycle:

@@ -19,7 +19,7 @@ from photo_pipeline.errors import SettingsError
 from photo_pipeline.runtime.settings.sections import SECTIONS, Section, Settings
 from photo_pipeline.runtime.settings.settings_file import parse_settings_file
 from photo_pipeline.runtime.settings.url_in_file import UrlInFile
-from photo_pipeline.runtime.text.user_input import clean, decode_text, find_similar
+from photo_pipeline.runtime.text.user_input import clean, decode_text, find_similar, split_list
 from photo_pipeline.runtime.text.validation import validation_message
 
 PREFIX: Final = "PHOTO_"
@@ -38,6 +38,9 @@ _DELETED_FIELDS: Final = frozenset({"safeguards", "strict_defaults", "hiding_eve
 
 _URLS_WITH_PASSWORDS: Final = frozenset({"amqp_url", "mongo_url"})
 _MAY_BE_EMPTY: Final = f"{PREFIX}ASPECT_RATIOS"  # for other variables, empty means not set
+
+_GATED_MAX_AGE_WITH_PURGES: Final = "5m"
+"""It is short, because a further cache in front of the purged one may get no purge."""
 
 Environment = Mapping[str, str]
 
@@ -66,6 +69,8 @@ def read_settings(environment: Environment | None = None) -> Settings:
         environment = os.environ
     environment = with_settings_file(environment)
     values, errors = _read_values(environment)
+    if split_list(values.get("purge_urls", "")):
+        values.setdefault("gated_max_age_s", _GATED_MAX_AGE_WITH_PURGES)
     sections: dict[str, Section] = {}
     for name, section in SECTIONS.items():
         section_values = {

@@ -137,7 +137,7 @@ class HttpSettings(Section):
     gated_max_age_s: Seconds = Field(0, ge=0, le=365 * 86_400)
     """How long shared caches may keep the passed or approved pictures of presets with a gate.
     Browsers always revalidate them. Without a purge, a rejection takes this long to reach a CDN.
-    See docs/guides/cdn.md."""
+    See docs/guides/cdn.md. Default: `5m` with `PHOTO_PURGE_URLS`, otherwise `0s`."""
     cache_signed_urls: bool = False
     """Lets shared caches keep pictures with signed URLs until the URLs expire. Set it only if every
     cache has the whole query string in its key."""

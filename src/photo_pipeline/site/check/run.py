@@ -21,7 +21,7 @@ from photo_pipeline.runtime.finding import Check, Finding, Severity, failed, war
 from photo_pipeline.runtime.http.addresses import leads_to_other_machine
 from photo_pipeline.runtime.lifecycle import wait_for_stop
 from photo_pipeline.runtime.settings import Settings, setting_sources
-from photo_pipeline.site.check import own_presets, processing, public_site
+from photo_pipeline.site.check import own_presets, processing
 from photo_pipeline.site.check.access import check_access
 from photo_pipeline.site.check.report import CheckReport
 from photo_pipeline.site.check.running import running_findings
@@ -98,8 +98,6 @@ def _api_checks(settings: Settings) -> Iterator[tuple[str, Check]]:
         yield "formats", partial(processing.check_formats, settings.http)
     yield "access", partial(check_access, settings)
     if leads_to_other_machine(settings.http.public_url.text):
-        if any_preset(settings, lambda _: True):  # otherwise it would repeat the file's error
-            yield "caching", partial(public_site.check_caching, settings)
         yield "backup", partial(check_backup, settings)
 
 

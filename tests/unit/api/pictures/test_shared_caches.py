@@ -18,7 +18,7 @@ from photo_pipeline.api.endpoints.pictures.caching import (
 )
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
-from photo_pipeline.runtime.settings import HttpSettings
+from photo_pipeline.runtime.settings import HttpSettings, read_settings
 from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.blobs import LINK_VALID_S
 from support.api import api_over
@@ -69,6 +69,21 @@ async def test_every_response_has_the_photos_id_as_tag(client: Client, photo_id:
             photo_id,
             photo_id,
         )
+
+
+@pytest.mark.parametrize(
+    ("purge_urls", "max_age", "expected"),
+    [
+        ("", "", PRIVATE),
+        ("https://cdn.example", "", "public, max-age=0, s-maxage=300, must-revalidate"),
+        ("https://cdn.example", "1d", "public, max-age=0, s-maxage=86400, must-revalidate"),
+        ("https://cdn.example", "0", PRIVATE),
+    ],
+)
+def test_purge_url_lets_a_cdn_keep_moderated_pictures(purge_urls, max_age, expected) -> None:
+    settings = read_settings({"PHOTO_PURGE_URLS": purge_urls, "PHOTO_GATED_MAX_AGE_S": max_age})
+
+    assert rendition_cache("v", "v", Public(), settings.http, moderated=True).header == expected
 
 
 @pytest.mark.parametrize("prefix", ["", "/api"])

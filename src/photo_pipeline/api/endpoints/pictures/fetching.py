@@ -294,8 +294,9 @@ API_DOCS[get_rendition] = EndpointDoc(
             f"The example is for a URL with the current `{VERSION}`. A URL without `{VERSION}` "
             f"gets `{PLAIN_CACHE.header}`, and an outdated URL gets `{OUTDATED_CACHE.header}`. "
             f"If the preset has a gate, the value is `{PRIVATE_CACHE.header}`, or "
-            f"`{gated_cache(600).header}` with `PHOTO_GATED_MAX_AGE_S=600`. A signed URL is "
-            f"cached until it expires, as in `{signed_cache(3600).header}`; "
+            f"`{gated_cache(300).header}` with `PHOTO_PURGE_URLS`; `PHOTO_GATED_MAX_AGE_S` sets "
+            "that time. A signed URL is cached until it expires, as in "
+            f"`{signed_cache(3600).header}`; "
             "`PHOTO_CACHE_SIGNED_URLS` makes it `public`. A path with percent-encoding or a "
             "trailing slash is never `public`.",
             VERSIONED_CACHE.header,
