@@ -6,7 +6,7 @@ from typing import Any, Final
 
 from hatchling.metadata.plugin.interface import MetadataHookInterface
 
-SHARED_FIELDS: Final = ("entry-points", "license", "requires-python", "scripts")
+SHARED_FIELDS: Final = ("entry-points", "license", "scripts")
 EXTRAS_OF_FIXTURE: Final = ("detect", "embedded")
 
 

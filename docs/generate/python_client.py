@@ -22,7 +22,8 @@ Use the URL of your repository, and the commit or tag that your service runs. Fo
 computer, the URL is `git+file://localhost/path/to/clone`; pip needs `localhost`. Never install the
 name without its URL: this package is on no index, so you might get a stranger's.
 
-For the [pytest fixture](#test-with-the-fixture), add these lines to your development requirements:
+The [pytest fixture](#test-with-the-fixture) runs the service, so it needs exactly Python 3.14. Add
+these lines to your development requirements:
 
 ```requirements
 photo-pipeline[testing] @ git+https://example.org/photo-pipeline@COMMIT#subdirectory=deploy/client
@@ -30,8 +31,8 @@ pytest
 ```
 
 With uv, pass the first line in quotes to `uv add`, and the others to `uv add --dev`. The extra
-brings the server's packages. If their versions conflict with yours, lock and run those tests in an
-environment of their own.
+brings the server's packages. If their versions or their Python conflict with yours, lock and run
+those tests in an environment of their own.
 
 A git URL has no hash. If your lock needs hashes, build a wheel in a clone, and require that file:
 

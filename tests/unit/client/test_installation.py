@@ -12,6 +12,7 @@ from zipfile import ZipFile
 
 import pytest
 from packaging.requirements import Requirement
+from packaging.specifiers import SpecifierSet
 
 from photo_pipeline import __version__
 from photo_pipeline.runtime.server_packages import missing_server_packages
@@ -73,6 +74,16 @@ def test_newest_versions_of_the_client_also_suit_the_extra_testing() -> None:
     assert of_client == {name: upper_limits(SERVICE)[name] for name in of_client}
 
 
+def test_only_the_client_installs_on_a_later_python() -> None:
+    """Otherwise pip would try to compile a package of the service, and name no version."""
+    pinned = (ROOT / ".python-version").read_text().strip()
+    major, minor = pinned.split(".")
+    versions = [f"{pinned}.8", f"{major}.{int(minor) + 1}.0"]
+
+    assert list(SpecifierSet(SERVICE["requires-python"]).filter(versions)) == versions[:1]
+    assert list(SpecifierSet(CLIENT["requires-python"]).filter(versions)) == versions
+
+
 def test_whole_installation_lacks_no_server_package() -> None:
     assert missing_server_packages() is None
 
@@ -132,4 +143,4 @@ def test_both_wheels_differ_only_in_their_dependencies(tmp_path: Path) -> None:
     }
     assert for_tests >= {Requirement(each).name for each in SERVICE["dependencies"]}
     assert for_tests >= {"onnxruntime", "py-rattler"}
-    assert metadata["Requires-Python"] == SERVICE["requires-python"]
+    assert metadata["Requires-Python"] == CLIENT["requires-python"]
