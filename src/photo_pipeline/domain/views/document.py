@@ -21,6 +21,7 @@ from photo_pipeline.domain.photo import (
     StageSlot,
     TimelineEntry,
 )
+from photo_pipeline.domain.presets.preset import Serve
 from photo_pipeline.domain.presets.stored import default_focal_point
 from photo_pipeline.domain.presets.visibility import (
     FOR_NOBODY,
@@ -456,7 +457,7 @@ def _served(photo: Photo, public_url: PublicUrl) -> Iterator[dict[str, Any]]:
 def _rendition_fields(
     photo: Photo, rendition: Rendition, access: Access, public_url: PublicUrl
 ) -> dict[str, Any]:
-    signed = _gets_signature(access, public_url)
+    signed = _gets_signature(photo, access, public_url)
     url = _versioned_url(photo, rendition.name, rendition, public_url, signed=signed)
     fields = {**vars(rendition), "url": url, "reserved": access in NOT_FOR_VISITORS}
     if manifest := rendition.credentials:
@@ -474,13 +475,13 @@ def sidecar_url(photo: Photo, rendition: Rendition, public_url: PublicUrl) -> st
     if manifest is None or manifest.kind != "sidecar":
         return None
     name = f"{rendition.name}.{EXTENSION}"
-    signed = _gets_signature(photo.access(rendition.name, rendition.stage), public_url)
+    signed = _gets_signature(photo, photo.access(rendition.name, rendition.stage), public_url)
     return _versioned_url(photo, name, manifest, public_url, signed=signed)
 
 
-def _gets_signature(access: Access, public_url: PublicUrl) -> bool:
+def _gets_signature(photo: Photo, access: Access, public_url: PublicUrl) -> bool:
     if access is Access.REDIRECTED:  # as for a private photo: a back end may pass the URL on
-        return public_url.signer.signs_private
+        return public_url.signer.signs_private or photo.preset.serve is Serve.SIGNED
     return access is not Access.PUBLIC
 
 
