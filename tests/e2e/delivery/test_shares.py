@@ -47,6 +47,7 @@ watermark.renditions = ["320"]
 detect = { rendition = "320", detectors = ["unsafe"], review = 0 }
 
 [blurred]
+gate = "off"
 resize = { sizes = [160, 320], delivery = true }
 watermark.renditions = ["320"]
 detect = { rendition = "320", detectors = ["faces"], blur_faces = ["320-watermarked"] }
