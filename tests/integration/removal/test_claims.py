@@ -150,6 +150,7 @@ async def test_claims_for_hiding_survive_a_restore(library: Library, backup_step
 
 async def test_lost_job_with_a_reused_id_still_hides_from_guests(library: Library) -> None:
     photo_id, other = await library.add(), await library.add()
+    await add_job(library, "hide", other)  # so that the backup has a counter of jobs
     backup = await library.snapshot()
     lost = await run_job(library, "hide", photo_id)
     await library.restore(backup)
