@@ -136,10 +136,7 @@ def test_the_gate_is_part_of_the_preset_version() -> None:
     [
         ({"gate": "shut"}, "gated.gate: must be one of off, hold, block"),
         ({"gate": ["hold"]}, "gated.gate: must be one of"),
-        (
-            {"gate": "hold", "detect": {"rendition": ORIGINAL, "detectors": ["faces"]}},
-            "gated.gate: needs the detector 'unsafe'",
-        ),
+        ({"gate": "hold", "detect": False}, "gated.gate: needs the detector 'unsafe'"),
     ],
 )
 def test_an_invalid_gate_is_an_error(table: dict[str, Any], error: str) -> None:
