@@ -50,6 +50,20 @@ export function openVisibilityDialog(chosen, n, done = (_errors) => {}) {
 export const undoHidingJob = (id) =>
   confirmUndo(id, t("visibility.undoHelp"), () => setPrivate({ hidden_by_job: id }, false));
 
+/** Give a private photo back to the guests of shares. */
+export async function showToGuests({ id }) {
+  try {
+    const document = await fetchJson(`/photos/${id}`, { method: "PATCH", body: { hidden_from_guests: false } });
+    merge(document);
+    if (document.hidden_from_guests) throw new Error(refusal());
+  } catch (error) {
+    toast(t("operations.didNotWork", { reason: error.message }));
+  }
+}
+
+/** The API ignores a token's request to undo what a key has hidden, and a key's for a banned owner. */
+const refusal = () => t(tokenOwner() ? "visibility.refused" : "visibility.banned");
+
 /** Copies of the chosen photos whose finished picture the user may have seen, by id. Search terms name no picture. */
 function seenPictures(chosen) {
   const shown = Array.isArray(chosen) ? chosen.filter((photo) => !photo.stale && !inProgress(photo)) : [];
@@ -86,8 +100,7 @@ async function sendRequests(chosen, isPrivate, seen) {
     const publishesSeen = !isPrivate && seen.has(id); // no change may keep a photo from being hidden
     const document = await (publishesSeen ? changeSeenPicture(seen.get(id), patch) : patch());
     merge(document);
-    // The API ignores a token's request to publish what a key has hidden, and a key's for a banned owner.
-    if (document.private !== isPrivate) throw new Error(t(tokenOwner() ? "visibility.refused" : "visibility.banned"));
+    if (document.private !== isPrivate) throw new Error(refusal());
     return document;
   }
   const { done, errors, skipped } = await sendEach(await readChosen(chosen), t("gallery.credit.progress"), send);

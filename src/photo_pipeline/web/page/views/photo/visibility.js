@@ -3,7 +3,7 @@
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
 import { button, icon } from "../../parts/ui.js";
-import { maySetPrivate, setPrivate } from "../../parts/visibility.js";
+import { maySetPrivate, setPrivate, showToGuests } from "../../parts/visibility.js";
 import { isPublicOnceReady, mayBeCached, whyNotPublic } from "../../service/visibility.js";
 
 /** The `symbol`, the `title` and the `explanation` of a photo's visibility. */
@@ -23,6 +23,9 @@ function describe(photo) {
   };
 }
 
+const guestsButton = (photo) =>
+  button(t("visibility.showToGuests"), { kind: "plain", onClick: () => showToGuests(photo) });
+
 /** @param {Api.StatusDocument} photo */
 export function visibility(photo) {
   const { symbol, title, explanation } = describe(photo);
@@ -33,5 +36,7 @@ export function visibility(photo) {
     h("h2", {}, icon(symbol), title),
     maySetPrivate() && button(t(photo.private ? "visibility.publish" : "visibility.hide"), { kind: "plain", onClick }),
     explanation && h("p", {}, explanation),
+    photo.hidden_from_guests &&
+      h("p", {}, t("visibility.hiddenFromGuests"), " ", maySetPrivate() && guestsButton(photo)),
   );
 }
