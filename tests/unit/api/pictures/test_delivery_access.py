@@ -13,7 +13,7 @@ pytestmark = pytest.mark.mongodb
 
 DELIVERS = {"resize": {"sizes": [640], "delivery": True}}
 PRESETS = {
-    "watermarked": DELIVERS,
+    "watermarked": DELIVERS | {"watermark": True},
     "plain": DELIVERS | {"watermark": False},
     "served": DELIVERS | {"watermark": {"unmarked": "served"}},
     "proof": DELIVERS | {"watermark": {"unmarked": "withheld"}},
