@@ -83,7 +83,7 @@ async def dispatch(photo: Photo, photos: Photos, publisher: Publisher) -> None:
     """
     await publisher.work(bodies.first_message(photo), trace=photo.trace)
     await photos.clear_outbox(photo.id, photo.run, seen=photo.revision)
-    log.info("photo.dispatched", photo_id=photo.id)
+    log.info("photo.dispatched", photo_id=photo.id, trace_id=photo.trace.trace_id)
 
 
 async def start_background(photo: Photo, photos: Photos, publisher: Publisher) -> bool:
@@ -147,7 +147,6 @@ async def _publish_events(photo: Photo, publisher: Publisher) -> None:
         events.append(bodies.deletion_event(photo, publisher.public_url))
     for event in sorted(events, key=lambda each: each.revision):
         await publisher.outcome(event, trace=photo.trace)
-        if event.type is EventType.PHOTO_DELETED:
-            log.info("photo.erased", photo_id=photo.id)
-        else:
-            log.info("verdict.published", photo_id=photo.id, event_id=event.event_id)
+        is_deletion = event.type is EventType.PHOTO_DELETED
+        name = "deletion.published" if is_deletion else "verdict.published"
+        log.info(name, photo_id=photo.id, event_id=event.event_id, trace_id=photo.trace.trace_id)

@@ -88,7 +88,12 @@ async def republish_lost(
             # Through the outbox, so that a crash or an outage can only delay the message.
             if not await photos.add_to_outbox(photo, at=utc_now()):
                 continue
-            log.warning("reconcile.message_lost", photo_id=photo.id, stage=stage)
+            log.warning(
+                "reconcile.message_lost",
+                photo_id=photo.id,
+                stage=stage,
+                trace_id=photo.trace.trace_id,
+            )
             await dispatch(photo, photos, publisher)
             metrics.reconciled.labels("lost").inc()
             total += 1

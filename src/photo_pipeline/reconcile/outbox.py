@@ -54,23 +54,24 @@ async def flush_outbox(
             break
         if storage_down and photo.status is PhotoStatus.DELETED:
             continue
+        fields = {"photo_id": photo.id, "trace_id": photo.trace.trace_id}
         try:
             kind = await _flush(photo, outbox)
         except errors.WrongStorageError:
             continue  # the periodic check of the storage already logs this error
         except errors.BlobUnavailableError as error:
             storage_down = isinstance(error, errors.StorageDownError)
-            log.warning("reconcile.not_erased", photo_id=photo.id, error=error.message)
+            log.warning("reconcile.not_erased", **fields, error=error.message)
             continue
         except (errors.BrokerUnavailableError, errors.UnroutableError) as error:
-            log.warning("reconcile.not_dispatched", photo_id=photo.id, error=error.message)
+            log.warning("reconcile.not_dispatched", **fields, error=error.message)
             await publisher.connected(RECONNECT_S)
             continue
         except errors.RetryableError:
             raise
         except Exception as error:
             # Probably an invalid document. Raising would block all newer outboxes for ever.
-            log.exception("reconcile.not_paid", photo_id=photo.id, error=str(error))
+            log.exception("reconcile.not_paid", **fields, error=str(error))
             continue
         metrics.reconciled.labels(kind).inc()
         flushed += 1

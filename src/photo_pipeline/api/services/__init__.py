@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from aiohttp import web
+from structlog.contextvars import bound_contextvars
 
 from photo_pipeline.api.access.end_users.owner_scope import scoped
 from photo_pipeline.api.services.background import BackgroundTasks
@@ -82,7 +83,8 @@ class Services:
         """Publish the change that has just led to *photo*, in the background; see ``Outbox``."""
         stores = self.all_stores
         outbox = Outbox(stores.photos, self.blobs, self.publisher, stores.dead_letters)
-        self.background.spawn(f"publish {photo.id}", outbox.publish(photo))
+        with bound_contextvars(trace_id=photo.trace.trace_id):  # for the log of a failure
+            self.background.spawn(f"publish {photo.id}", outbox.publish(photo))
 
 
 SERVICES: Final = web.AppKey("services", Services)

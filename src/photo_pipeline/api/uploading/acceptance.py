@@ -240,7 +240,12 @@ async def _undo(services: Services, photo: Photo, *, in_doubt: bool) -> None:
         if has_no_document:
             await services.blobs.delete(photo.original)
             return
-    log.warning("upload.result_unknown", photo_id=photo.id, key=photo.original)
+    log.warning(
+        "upload.result_unknown",
+        photo_id=photo.id,
+        key=photo.original,
+        trace_id=photo.trace.trace_id,
+    )
 
 
 async def _resolve_duplicate_id(
@@ -264,7 +269,7 @@ async def _resolve_duplicate_id(
 def replay(services: Services, photo: Photo) -> AcceptedPhoto:
     """Count and log the repetition of the upload that has created *photo*."""
     services.metrics.uploads.labels("replayed").inc()
-    log.info("photo.replayed", photo_id=photo.id)
+    log.info("photo.replayed", photo_id=photo.id, trace_id=photo.trace.trace_id)
     return AcceptedPhoto(photo, is_replay=True)
 
 

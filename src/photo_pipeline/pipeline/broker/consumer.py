@@ -169,6 +169,7 @@ class Consumer:
         async with asyncio.timeout(CONSUME_TIMEOUT_S):
             queue = await channel.get_queue(self._queue, ensure=False)
             self._tags[channel] = await queue.consume(self._deliveries.on_message)
+        log.info("consumer.started", queue=self._queue)
 
     async def _cancel(self) -> None:
         while self._tags:

@@ -104,7 +104,8 @@ class InFlight:
         )
         settlement = Settlement.REQUEUE
         try:  # message.channel raises too, if the channel has closed since the message arrived
-            settlement = await self._until_handled(delivery, message.channel)
+            with structlog.contextvars.bound_contextvars(trace_id=delivery.trace.trace_id):
+                settlement = await self._until_handled(delivery, message.channel)
             if settlement is Settlement.ACK:
                 await message.ack()
             else:

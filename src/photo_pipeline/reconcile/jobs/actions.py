@@ -107,8 +107,9 @@ class Reprocess:
     async def _rerun(
         self, job: StoredJob, photo: Photo, photo_plan: PlannedPreset
     ) -> PhotoResult | None:
+        photo_log = log.bind(photo_id=photo.id, job=job.id, trace_id=photo.trace.trace_id)
         if problem := photo_plan.problem or await self._why_not_rerun(photo, photo_plan.preset):
-            log.warning("job.photo_unchanged", photo_id=photo.id, job=job.id, error=problem)
+            photo_log.warning("job.photo_unchanged", error=problem)
             return PhotoResult(Result.FAILED, problem)
         try:
             change = rerun(
@@ -126,7 +127,7 @@ class Reprocess:
         (change,) = made_by_job(job, photo, [change])
         result = await self._photos.apply(photo.id, photo.run, change)
         if result.applied:
-            log.info("photo.requeued", photo_id=photo.id, run=result.photo.run, job=job.id)
+            photo_log.info("photo.requeued", run=result.photo.run)
             await self._outbox.publish(result.photo)
         return None
 

@@ -10,6 +10,7 @@ from aio_pika import IncomingMessage
 from aiormq import spec
 from aiormq.abc import ContentHeader, DeliveredMessage
 
+from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.pipeline.broker import deliveries
 from photo_pipeline.pipeline.broker.deliveries import (
     ConsumerLimits,
@@ -18,6 +19,7 @@ from photo_pipeline.pipeline.broker.deliveries import (
     InFlight,
     Settlement,
 )
+from support.pipeline import TRACE
 from support.waiting import DEADLINE_S, until
 
 
@@ -35,9 +37,10 @@ class Channel:
     async def basic_nack(self, *, requeue: bool, **_: object) -> None:
         self.settled.append("requeue" if requeue else "drop")
 
-    def message(self) -> IncomingMessage:
+    def message(self, **headers: str) -> IncomingMessage:
         deliver = spec.Basic.Deliver("consumer", 1, redelivered=True, exchange="", routing_key="a")
-        return IncomingMessage(DeliveredMessage(deliver, ContentHeader(), b"body", self))
+        header = ContentHeader(properties=spec.Basic.Properties(headers=headers))
+        return IncomingMessage(DeliveredMessage(deliver, header, b"body", self))
 
 
 @pytest.fixture
@@ -50,11 +53,11 @@ def _in_flight(handler: Handler, handling_s: float = DEADLINE_S, grace_s: float 
     return InFlight(handler, ConsumerLimits(prefetch=1, handling_s=handling_s, grace_s=grace_s))
 
 
-async def _deliver(in_flight: InFlight, channel: Channel) -> None:
+async def _deliver(in_flight: InFlight, channel: Channel, **headers: str) -> None:
     def idle() -> bool:
         return len(in_flight) == 0
 
-    await in_flight.on_message(channel.message())
+    await in_flight.on_message(channel.message(**headers))
     await until(idle, interval_s=0.001)
 
 
@@ -74,6 +77,19 @@ async def test_retry_in_place_is_not_a_redelivery(channel: Channel) -> None:
     await _deliver(_in_flight(handle), channel)
     assert redelivered == [True, False, False]
     assert channel.settled == ["ack"]
+
+
+async def test_log_of_a_delivery_has_its_trace_id(channel: Channel) -> None:
+    async def handle(delivery: Delivery) -> Settlement:
+        if delivery.redelivered:
+            raise RuntimeError
+        structlog.get_logger().info("handled")
+        return Settlement.ACK
+
+    with structlog.testing.capture_logs([structlog.contextvars.merge_contextvars]) as logs:
+        await _deliver(_in_flight(handle), channel, traceparent=TRACE)
+    trace_ids = {line["event"]: line.get("trace_id") for line in logs}
+    assert trace_ids == dict.fromkeys(["delivery.handler_failed", "handled"], Trace(TRACE).trace_id)
 
 
 async def test_hanging_handler_is_cancelled_and_its_message_requeued(channel: Channel) -> None:

@@ -115,7 +115,13 @@ async def _replay_all(services: Services, selection: DeadLetterSelection) -> Rep
 async def _replay_and_close(services: Services, record: DeadLetterRecord) -> DeadLetterRecord:
     run = await _restart(services, record)
     entry = CaseEntry(at=utc_now(), action=CaseState.REPLAYED, run=run)
-    log.info("dead_letter.replayed", id=record.id, photo_id=record.photo_id, stage=record.stage)
+    log.info(
+        "dead_letter.replayed",
+        id=record.id,
+        photo_id=record.photo_id,
+        stage=record.stage,
+        trace_id=trace_of(record.message.headers).trace_id,
+    )
     return await services.stores.dead_letters.close(record.id, entry)
 
 

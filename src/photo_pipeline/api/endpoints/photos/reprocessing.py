@@ -104,7 +104,13 @@ async def reprocess_photo(request: web.Request) -> web.Response:
     photo = result.photo
     if result.applied:
         new_preset = as_if_restored(photo).preset
-        log.info("photo.requeued", photo_id=photo.id, run=photo.run, preset=new_preset.name)
+        log.info(
+            "photo.requeued",
+            photo_id=photo.id,
+            run=photo.run,
+            preset=new_preset.name,
+            trace_id=photo.trace.trace_id,
+        )
         services.publish(photo)
     return accepted_response(request, photo, status=photo.status)
 
