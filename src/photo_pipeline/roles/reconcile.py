@@ -23,6 +23,7 @@ from photo_pipeline.reconcile import (
     outbox,
     recovery_records,
     retained_files,
+    review_backlog,
     stranded_events,
     superseded_dead_letters,
     waiting_photos,
@@ -54,6 +55,7 @@ from photo_pipeline.storage.mongo.installation.state import (
     MongoSubscriberUses,
     MongoTopologyPrefixes,
 )
+from photo_pipeline.storage.mongo.queries.review_backlog import MongoReviewBacklog
 from photo_pipeline.storage.mongo.recovery_records import MongoRecoverySources, MongoTombstones
 from photo_pipeline.storage.mongo.reruns import successful_reruns
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
@@ -294,6 +296,8 @@ def _periodic_tasks(
         metrics,
         own_roles=resources.roles,
     )
+    backlog = MongoReviewBacklog(resources.database, photos.counts)
+    measure_review = partial(review_backlog.measure_review_backlog, backlog, metrics)
     return (
         PeriodicTask("outbox", outbox.INTERVAL_S, flush_outbox),
         PeriodicTask("refused events", refused_events.INTERVAL_S, resources.refused_events.find),
@@ -317,4 +321,5 @@ def _periodic_tasks(
         PeriodicTask("takedowns", recovery_records.INTERVAL_S, write_records),
         PeriodicTask("owed purges", PURGE_METRICS_INTERVAL_S, measure_purges),
         PeriodicTask("waiting photos", waiting_photos.INTERVAL_S, measure_waiting),
+        PeriodicTask("review backlog", review_backlog.INTERVAL_S, measure_review),
     )

@@ -11,7 +11,11 @@ from prometheus_client.platform_collector import PlatformCollector
 from prometheus_client.process_collector import ProcessCollector
 
 _STAGE_BUCKETS = (0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60)
-_OUTCOME_BUCKETS = (0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800)
+# A quantile is only as exact as its bucket. So from 0.1 s to a day, these grow by at most a tenth.
+_OUTCOME_BUCKETS = sorted(
+    {round(0.1 * 1.1**step, 4) for step in range(145)}
+    | {0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800}  # for queries that name a bucket
+)
 _REQUEST_BUCKETS = (0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10)
 _LAG_BUCKETS = (0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10)
 
@@ -103,9 +107,28 @@ class Metrics:
         )
         self.outcome_seconds = histogram(
             "photo_outcome_seconds",
-            "Seconds from the start of a run to its outcome, as seen by the monitor subscriber.",
+            "Seconds from the start of a run to its outcome, as seen by the monitor subscriber. "
+            "The wait for an owner's turn counts, but that of a background upload does not.",
             ["status"],
             buckets=_OUTCOME_BUCKETS,
+        )
+        self.verdicts = counter(
+            "photo_verdicts",
+            "Verdicts, as seen by the monitor subscriber. A run ends with passed, review, blocked "
+            "or incomplete (held only because a check could not run). A moderator's decision is "
+            "approved or rejected.",
+            ["verdict"],
+        )
+        self.review_photos = gauge(
+            "photo_review_photos",
+            "Photos that wait for a moderator, as seen by the reconcile role. Each counts once, "
+            "for the first of its causes: appeal, report, detection.",
+            ["cause"],
+        )
+        self.review_wait = gauge(
+            "photo_review_wait_seconds",
+            "The longest wait of those photos since their hold or their oldest open report, or 0.",
+            ["cause"],
         )
         self.traces = counter(
             "photo_traces", "Traces for PHOTO_TRACES_URL by result: sent, failed.", ["result"]

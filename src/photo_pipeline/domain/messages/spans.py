@@ -41,7 +41,7 @@ def trace_request(event: OutcomeEvent, traceparent: str) -> Json | None:
     if not int(flags, 16) & _SAMPLED:
         return None
     photo = event.photo
-    run = _latest_run(event)
+    run = entries_of_run(event)
     earlier_types = {entry.type for entry in photo.timeline if entry.revision < event.revision}
     if parent_id == root_span_id(trace_id) and earlier_types.isdisjoint(OUTCOMES):
         run_span_id = parent_id  # the trace began here, so this run is its root span
@@ -62,7 +62,8 @@ def trace_request(event: OutcomeEvent, traceparent: str) -> Json | None:
     return {"resourceSpans": [{"resource": resource, "scopeSpans": [scope]}]}
 
 
-def _latest_run(event: OutcomeEvent) -> list[TimelineDocument]:
+def entries_of_run(event: OutcomeEvent) -> list[TimelineDocument]:
+    """Return the timeline of the run that ended with *event*, even if another run has begun."""
     before = [entry for entry in event.photo.timeline if entry.revision <= event.revision]
     starts = [n for n, entry in enumerate(before) if entry.type is EventType.PHOTO_QUEUED]
     return before[max(starts, default=0) :]

@@ -85,7 +85,12 @@ class _History(NamedTuple):
 def open_reports(photo: Photo) -> Reports:
     if not photo.report_count:
         return Reports()
-    return Reports(_history(photo.timeline).still_open, photo.report_count)
+    return Reports(open_report_entries(photo.timeline), photo.report_count)
+
+
+def open_report_entries(timeline: Sequence[TimelineEntry]) -> tuple[TimelineEntry, ...]:
+    """Return the listed open reports. *timeline* needs only its REVIEW_EVENTS."""
+    return _history(timeline).still_open
 
 
 def closed_reports(timeline: Sequence[TimelineEntry]) -> Reports:

@@ -10,16 +10,17 @@ from typing import Final
 import structlog
 
 from photo_pipeline.domain.messages.bodies import OUTCOMES, OutcomeEvent
-from photo_pipeline.domain.messages.spans import trace_request
-from photo_pipeline.domain.values.status import VERDICT_EVENTS, EventType
+from photo_pipeline.domain.messages.spans import entries_of_run, trace_request
+from photo_pipeline.domain.values.moderation import BY_A_PERSON, WAITING, Verdict, only_lacks_check
+from photo_pipeline.domain.values.status import VERDICT_EVENTS, EventType, PhotoStatus
 from photo_pipeline.domain.values.trace_context import current_trace
-from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.errors import PhotoPipelineError
 from photo_pipeline.pipeline.subscribers import Handle, Subscriber, Tools
 from photo_pipeline.pipeline.webhooks.addresses import ALL_NETWORKS
 from photo_pipeline.pipeline.webhooks.receiver import Receiver
 from photo_pipeline.pipeline.webhooks.sender import open_sender, place
 from photo_pipeline.runtime.metrics import Metrics
+from photo_pipeline.storage.photos import Photos, find_photo
 
 log = structlog.get_logger()
 
@@ -28,29 +29,50 @@ EXPORT_TIMEOUT_S: Final = 2.0  # a collector responds at once, and a trace is no
 
 _JSON: Final = {"Content-Type": "application/json"}
 
+# The values of the label `verdict`.
+_INCOMPLETE: Final = "incomplete"
+_OF_DETECTION: Final = (Verdict.PASSED, *WAITING)
+_OF_DECISION: Final = {
+    EventType.PHOTO_APPROVED: Verdict.APPROVED,
+    EventType.PHOTO_REJECTED: Verdict.REJECTED,
+}
+
 
 @asynccontextmanager
 async def open_subscriber(tools: Tools) -> AsyncIterator[Handle]:
+    _start_at_zero(tools.metrics)
     url = tools.settings.process.traces_url
     if url is None:
-        yield partial(_handle, tools.metrics)
+        yield partial(_handle, tools)
         return
     async with _open_export(url, tools.metrics) as export:
 
         async def handle(event: OutcomeEvent) -> None:
-            await _handle(tools.metrics, event)
+            await _handle(tools, event)
             await export(event)
 
         yield handle
 
 
-async def _handle(metrics: Metrics, event: OutcomeEvent) -> None:
+def _start_at_zero(metrics: Metrics) -> None:
+    """Create the counters, because Prometheus sees no increase in the first sample of a series."""
+    for status in (PhotoStatus.DONE, PhotoStatus.FAILED):
+        metrics.outcomes.labels(status)
+        metrics.outcome_seconds.labels(status)
+    for verdict in (*_OF_DETECTION, _INCOMPLETE, *BY_A_PERSON):
+        metrics.verdicts.labels(verdict)
+
+
+async def _handle(tools: Tools, event: OutcomeEvent) -> None:
+    metrics = tools.metrics
     photo = event.photo
     if event.type in VERDICT_EVENTS:
         log.info("verdict.told", event_id=event.event_id, verdict=event.type)
+        _count_verdict(metrics, event)
         return
+    started_at = await _run_started_at(event, tools.photos)
     # The clocks of two machines may differ, but a counter must not fall.
-    seconds = max(0.0, (event.at - _run_started_at(photo)).total_seconds())
+    seconds = max(0.0, (event.at - started_at).total_seconds())
     log.info(
         "outcome.told",
         event_id=event.event_id,
@@ -62,6 +84,16 @@ async def _handle(metrics: Metrics, event: OutcomeEvent) -> None:
     )
     metrics.outcomes.labels(photo.status).inc()
     metrics.outcome_seconds.labels(photo.status).observe(seconds)
+    _count_verdict(metrics, event)
+
+
+def _count_verdict(metrics: Metrics, event: OutcomeEvent) -> None:
+    moderation = event.photo.moderation
+    if event.type in _OF_DECISION:
+        metrics.verdicts.labels(_OF_DECISION[event.type]).inc()
+    elif event.type is EventType.PHOTO_DONE and moderation and moderation.verdict in _OF_DETECTION:
+        verdict = _INCOMPLETE if only_lacks_check(moderation) else moderation.verdict
+        metrics.verdicts.labels(verdict).inc()
 
 
 @asynccontextmanager
@@ -87,12 +119,15 @@ async def _open_export(url: str, metrics: Metrics) -> AsyncIterator[Handle]:
         yield export
 
 
-def _run_started_at(photo: StatusDocument) -> datetime:
-    run_requests = (entry for entry in photo.timeline if entry.type is EventType.PHOTO_QUEUED)
-    accepted_at = max((entry.at for entry in run_requests), default=photo.created_at)
-    # A background upload waits after it is accepted; its run starts when it enters a queue.
-    queue_entry_times = (stage.queued_at for stage in photo.stages if stage.queued_at)
-    return min((at for at in queue_entry_times if at >= accepted_at), default=accepted_at)
+async def _run_started_at(event: OutcomeEvent, photos: Photos) -> datetime:
+    """Return when the run was requested, or when a background upload entered its first queue."""
+    requested_at = entries_of_run(event)[0].at
+    queued_at = event.photo.stages[0].queued_at
+    if queued_at is None or not requested_at < queued_at < event.at:
+        return requested_at
+    # The upload has waited outside the queues. Only the stored photo says whether it chose to.
+    stored = await find_photo(photos, event.photo_id)
+    return requested_at if stored and stored.deferred else queued_at
 
 
 SUBSCRIBER: Final = Subscriber(open=open_subscriber, events=OUTCOMES | VERDICT_EVENTS)

@@ -37,7 +37,8 @@ def reported_in_trash(causes: Sequence[ReviewCause]) -> Document:
     return {
         **REPORTED_IN_TRASH,
         f"{SAVED_FIELDS}.report_kinds": {"$in": list(causes)},
-        UNTIL: {"$gt": utc_now()},
+        # With $gt, MongoDB might choose the index of this date, and read the whole trash.
+        UNTIL: {"$not": {"$lte": utc_now()}},
     }
 
 
