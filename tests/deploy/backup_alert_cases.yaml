@@ -4,6 +4,7 @@ tests:
   - name: a nightly backup runs for an hour and fails, and one by hand succeeds
     interval: 5m
     input_series:
+      - &installation {series: 'up{job="photo-pipeline", namespace="photos", backup="nightly"}', values: 1x600}
       - {series: 'kube_cronjob_info{namespace="photos", cronjob="photo-backup", schedule="17 3 * * *"}', values: 1x60}
       - {series: 'kube_cronjob_created{namespace="photos", cronjob="photo-backup"}', values: 0x60}
       - {series: 'kube_cronjob_status_last_schedule_time{namespace="photos", cronjob="photo-backup"}', values: _x2 600x58}
@@ -16,13 +17,14 @@ tests:
         exp_alerts:
           - exp_labels: {namespace: photos, severity: warning}
             exp_annotations: &backup
-              summary: The nightly backup has failed, or has not run
+              summary: "photos: The nightly backup has failed, or has not run"
               description: A loss would now take more than a day's changes with it. The alert also fires without kube-state-metrics.
-              action: Run deploy/run-job -n photo-pipeline backup, and read its errors. See whether the CronJob photo-backup is suspended.
+              action: Run deploy/run-job -n photos backup, and read its errors. See whether the CronJob photo-backup is suspended.
       - {eval_time: 200m, alertname: PhotoBackupFails, exp_alerts: []}
   - name: the CronJob of a restored site stays suspended
     interval: 5m
     input_series:
+      - *installation
       - {series: 'kube_cronjob_info{namespace="photos", cronjob="photo-backup", schedule="17 3 * * *"}', values: 1x600}
       - {series: 'kube_cronjob_created{namespace="photos", cronjob="photo-backup"}', values: 0x600}
       - {series: 'kube_cronjob_status_active{namespace="photos", cronjob="photo-backup"}', values: 0x600}
@@ -35,6 +37,7 @@ tests:
   - name: without the series _created, the first backup fails, and one by hand succeeds
     interval: 5m
     input_series:
+      - *installation
       - {series: 'kube_cronjob_info{namespace="photos", cronjob="photo-backup", schedule="17 3 * * *"}', values: 1x60}
       - {series: 'kube_cronjob_status_last_schedule_time{namespace="photos", cronjob="photo-backup"}', values: _x2 600x58}
       - {series: 'kube_cronjob_status_active{namespace="photos", cronjob="photo-backup"}', values: 0x1 1x11 0x46}
@@ -49,6 +52,7 @@ tests:
   - name: without the series _created, a backup succeeds, and the next one fails
     interval: 5m
     input_series:
+      - *installation
       - {series: 'kube_cronjob_info{namespace="photos", cronjob="photo-backup", schedule="17 3 * * *"}', values: 1x60}
       - {series: 'kube_cronjob_status_last_schedule_time{namespace="photos", cronjob="photo-backup"}', values: 0x23 7200x36}
       - {series: 'kube_cronjob_status_active{namespace="photos", cronjob="photo-backup"}', values: 0x23 1x2 0x33}
@@ -62,6 +66,7 @@ tests:
   - name: without the series _created, the CronJob stays suspended
     interval: 5m
     input_series:
+      - *installation
       - {series: 'kube_cronjob_info{namespace="photos", cronjob="photo-backup", schedule="17 3 * * *"}', values: 1x600}
       - {series: 'kube_cronjob_status_active{namespace="photos", cronjob="photo-backup"}', values: 0x600}
     alert_rule_test:
@@ -70,11 +75,15 @@ tests:
         alertname: PhotoBackupFails
         exp_alerts:
           - {exp_labels: {namespace: photos, severity: warning}, exp_annotations: *backup}
-  - name: nothing reports the CronJob
+  - name: nothing reports the CronJob, staging has none, and another team's has failed
     interval: 1m
-    input_series: []
+    input_series:
+      - *installation
+      - {series: 'up{job="photo-pipeline", namespace="staging"}', values: 1x20}
+      - {series: 'kube_cronjob_info{namespace="other", cronjob="photo-backup"}', values: 1x20}
+      - {series: 'kube_cronjob_status_last_schedule_time{namespace="other", cronjob="photo-backup"}', values: 0x20}
     alert_rule_test:
       - eval_time: 20m
         alertname: PhotoBackupFails
         exp_alerts:
-          - {exp_labels: {cronjob: photo-backup, severity: warning}, exp_annotations: *backup}
+          - {exp_labels: {namespace: photos, severity: warning}, exp_annotations: *backup}

@@ -8,10 +8,12 @@ from pathlib import Path
 from typing import Any, Final
 
 import pytest
+import yaml
 from prometheus_client import Counter, Gauge, Histogram
 
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.server.routes import routes
+from photo_pipeline.domain.values.moderation import Verdict
 from photo_pipeline.domain.values.pipeline import PIPELINE, SUBSCRIBERS
 from photo_pipeline.errors import (
     BlobUnavailableError,
@@ -33,6 +35,8 @@ from support.deployment.manifests import (
     roles,
 )
 from support.deployment.promql import Matcher, groupings, selectors
+from support.manual import blocks, page
+from support.paths import ROOT
 
 # RabbitMQ's own metrics, as its documentation names them: queues on /metrics/detailed (the
 # families queue_coarse_metrics and queue_consumer_count), the rest on /metrics.
@@ -53,8 +57,8 @@ KUBE_STATE_METRICS: Final = {
         *("status_last_schedule_time", "status_last_successful_time"),
     )
 }
-# Labels that Prometheus and its operator add; `role` is the PodMonitor's.
-ADDED: Final = {"role", "pod", "namespace", "job", "instance"}
+# Labels that Prometheus and its operator add; `role` and `backup` are the PodMonitor's.
+ADDED: Final = {"role", "backup", "namespace", "job", "instance"}
 UPLOADS_REFUSED: Final = (
     *(BlobUnavailableError, OverloadedError),
     *(StorageFullError, StoreUnavailableError),
@@ -126,7 +130,7 @@ def test_metrics_and_labels_exist() -> None:
     assert len(used) > 15
 
 
-@pytest.mark.parametrize("label", ["queue", "stage", "route", "result", "status", "role"])
+@pytest.mark.parametrize("label", ["queue", "stage", "route", "result", "status", "verdict"])
 def test_selected_label_values_exist(label: str) -> None:
     topology = build_topology(Names(), retry_delays_s=(5, 30, 120, 600))
     metrics = Metrics()
@@ -136,7 +140,7 @@ def test_selected_label_values_exist(label: str) -> None:
         "stage": set(PIPELINE),
         "route": {route.path for route in routes(all_endpoints())},
         "status": {"done", "failed", "200", "404", "500", "503"},
-        "role": set(ROLES),
+        "verdict": {*Verdict, "incomplete"},
         "result": {"accepted", *(each.code for each in UPLOADS_REFUSED)}
         | set(re.findall(r"\w+", help_text.partition(": ")[2])),
     }[label]
@@ -147,6 +151,71 @@ def test_selected_label_values_exist(label: str) -> None:
         for alternative in alternatives:
             one = Matcher(label, "=~", alternative)
             assert any(one.matches(value) for value in existing), (metric, alternative)
+
+
+def _job_of(metric: str) -> str:
+    if metric.startswith("rabbitmq_detailed_"):
+        return "photo-pipeline-queues"
+    return "photo-pipeline-rabbitmq" if metric.startswith("rabbitmq_") else "photo-pipeline"
+
+
+def test_every_query_selects_only_our_jobs() -> None:
+    for where, expression in _expressions().items():
+        for selector in selectors(expression):
+            if selector.metric not in KUBE_STATE_METRICS:
+                (job,) = (each for each in selector.matchers if each.label == "job")
+                assert job.matches(_job_of(selector.metric)), where
+                assert not job.matches("rabbitmq"), where
+
+
+def test_every_alert_keeps_installations_apart_and_names_them() -> None:
+    for rule in _rules():
+        assert not re.search(r"\b(sum|min|max|count|group|absent|vector)\(", rule["expr"]), rule
+        for labels in re.findall(r"\b(?:by|on) \((.*?)\)", rule["expr"]):
+            assert "namespace" in labels.split(", "), rule
+        assert "$labels.namespace" in rule["annotations"]["summary"], rule
+        assert "-n photo-pipeline" not in rule["annotations"]["action"], rule
+
+
+def test_every_panel_shows_the_chosen_installation() -> None:
+    for panel in _dashboard()["panels"]:
+        for target in panel["targets"]:
+            for selector in selectors(target["expr"]):
+                assert Matcher("namespace", "=", "$namespace") in selector.matchers, panel["title"]
+
+
+def _fixed_labels(endpoint: Any) -> dict[str, str]:
+    fixed = (each for each in endpoint["relabelings"] if "replacement" in each)
+    return {each["targetLabel"]: each["replacement"] for each in fixed}
+
+
+def test_manifests_and_manual_have_the_same_jobs() -> None:
+    pods = named(PRODUCTION, "PodMonitor", "photo-pipeline")["spec"]["podMetricsEndpoints"]
+    rabbitmq = named(PRODUCTION, "ServiceMonitor", "rabbitmq")["spec"]["endpoints"]
+    in_cluster = {
+        _fixed_labels(each)["job"]: (each["path"], each.get("params")) for each in pods + rabbitmq
+    }
+    static, _ = map(yaml.safe_load, blocks("yaml", page("operations/monitoring")))
+    in_manual = {
+        job["job_name"]: (job.get("metrics_path", "/metrics"), job.get("params"))
+        for job in static["scrape_configs"]
+    }
+    assert in_cluster == in_manual
+    assert set(in_cluster) == set(map(_job_of, _known()))
+
+
+def test_job_for_compose_finds_every_role(tmp_path: Path) -> None:
+    _, text = blocks("yaml", page("operations/monitoring"))
+    (job,) = yaml.safe_load(text)["scrape_configs"]
+    (discovery,) = job["dns_sd_configs"]
+    assert job["job_name"] == _job_of("up")
+    assert set(discovery["names"]) == set(ROLES)
+    services = yaml.safe_load((ROOT / "compose.yml").read_text())["services"]
+    for name in discovery["names"]:
+        assert "inside" in services[name]["networks"]
+        assert services[name]["environment"]["PHOTO_HEALTH_PORT"] == str(discovery["port"])
+    (tmp_path / "prometheus.yml").write_text(text)
+    subprocess.run(["promtool", "check", "config", tmp_path / "prometheus.yml"], check=True)
 
 
 def test_alerts_on_work_queues_see_every_stage_and_no_dead_letters() -> None:
@@ -167,7 +236,8 @@ def test_alerts_on_work_queues_see_every_stage_and_no_dead_letters() -> None:
 def test_alerts_on_503_match_the_upload_refusals() -> None:
     (rule,) = (rule for rule in _rules() if rule["alert"] == "PhotoUploadsRefused")
     matchers = [matcher for selector in selectors(rule["expr"]) for matcher in selector.matchers]
-    codes = {code for matcher in matchers for code in matcher.value.split("|")}
+    results = [matcher.value for matcher in matchers if matcher.label == "result"]
+    codes = {code for result in results for code in result.split("|")}
     assert codes == {each.code for each in UPLOADS_REFUSED}
     for code in codes:
         cls = error_class(code)
@@ -189,6 +259,9 @@ def test_every_alert_has_a_remedy() -> None:
 def test_alert_on_backups_needs_their_component() -> None:
     assert "PhotoBackupFails" in {rule["alert"] for rule in _rules()}
     assert "PhotoBackupFails" not in str(named(PRODUCTION, "PrometheusRule", "photo-pipeline"))
+    for folder, expected in ((SITE, "nightly"), (PRODUCTION, None)):
+        (endpoint,) = named(folder, "PodMonitor", "photo-pipeline")["spec"]["podMetricsEndpoints"]
+        assert _fixed_labels(endpoint).get("backup") == expected
 
 
 @pytest.mark.parametrize(
@@ -211,7 +284,10 @@ def test_alerts_pass_the_tests_of_promtool(tmp_path: Path, folder: str, file: st
 def test_dashboard_shows_the_waiting_photos_of_every_stage() -> None:
     targets = [target for panel in _dashboard()["panels"] for target in panel["targets"]]
     shown = {each.metric: each for target in targets for each in selectors(target["expr"])}
-    assert not shown["photo_queue_wait_seconds"].matchers
+    assert {each.label for each in shown["photo_queue_wait_seconds"].matchers} == {
+        "job",
+        "namespace",
+    }
     assert "photo_background_photos" in shown
 
 
@@ -221,7 +297,7 @@ def test_dashboard_is_complete() -> None:
     assert (
         len({panel["id"] for panel in panels}) == len({p["title"] for p in panels}) == len(panels)
     )
-    assert {v["name"] for v in dashboard["templating"]["list"]} == {"datasource"}
+    assert {v["name"] for v in dashboard["templating"]["list"]} == {"datasource", "namespace"}
     corners = {(p["gridPos"]["x"], p["gridPos"]["y"]) for p in panels}
     assert len(corners) == len(panels)
     for panel in panels:
@@ -237,7 +313,7 @@ def test_every_role_is_scraped() -> None:
     assert endpoint["path"] == "/metrics"
     for workload in roles(PRODUCTION).values():
         assert endpoint["port"] in {p["name"] for p in workload.main["ports"]}
-    (relabel,) = endpoint["relabelings"]
+    relabel, *_ = endpoint["relabelings"]
     label = re.sub(r"[./-]", "_", COMPONENT)
     assert relabel == {
         "sourceLabels": [f"__meta_kubernetes_pod_label_{label}"],

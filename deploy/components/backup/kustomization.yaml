@@ -31,6 +31,10 @@ patches:
   - path: commands.yaml
   - path: alert.yaml
     target: {kind: PrometheusRule, name: photo-pipeline}
+  # The alert sees every namespace, so mark the installations that must have a backup.
+  - target: {kind: PodMonitor, name: photo-pipeline}
+    patch: |
+      - {op: add, path: /spec/podMetricsEndpoints/0/relabelings/-, value: {targetLabel: backup, replacement: nightly}}
   # Fails without the component site.
   - target: {kind: ConfigMap, name: photo-pipeline}
     patch: |

@@ -141,7 +141,7 @@ def test_web_ui_and_alert_know_the_same_damaged_uploads() -> None:
     alerts = (ROOT / "deploy/components/monitoring/alerts.yaml").read_text()
     assert alerts.count("code=~") == alerts.count(f'code=~"{"|".join(DAMAGED_UPLOAD_CODES)}"') > 0
     assert f"[1h])) > {MAX_DAMAGED_PER_HOUR}\n" in alerts
-    assert f"> {MAX_DAMAGED_SHARE} * (sum(increase(photo_uploads_total" in alerts
+    assert f"<= {MAX_DAMAGED_SHARE} * sum by (namespace) (increase(photo_uploads_total" in alerts
 
 
 def test_manual_has_the_fingerprint_of_damaged_uploads() -> None:
