@@ -10,7 +10,7 @@ from typing import Final
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.rules.runs.job import JobAction
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.migrations import search_keys, tombstones
+from photo_pipeline.migrations import job_terms, search_keys, tombstones
 from photo_pipeline.pipeline import refused_events
 from photo_pipeline.pipeline.broker.connection import Link, open_link
 from photo_pipeline.pipeline.broker.dead_letter_queues import DeadLetterQueues
@@ -266,6 +266,9 @@ def _periodic_tasks(
         photos,
         bookmark("tombstones"),
     )
+    erase_left_terms = partial(
+        job_terms.erase_left_terms, resources.database, bookmark("terms of jobs")
+    )
     close_superseded = superseded_dead_letters.SupersededDeadLetters(
         dead_letters=dead_letters,
         photos=photos,
@@ -317,6 +320,7 @@ def _periodic_tasks(
         ),
         PeriodicTask("open dead letters", open_dead_letters.INTERVAL_S, measure_dead_letters),
         PeriodicTask("tombstones", tombstones.INTERVAL_S, clean_tombstones),
+        PeriodicTask("terms of jobs", job_terms.INTERVAL_S, erase_left_terms),
         PeriodicTask("left events", stranded_events.INTERVAL_S, warn_of_stranded_events),
         PeriodicTask("takedowns", recovery_records.INTERVAL_S, write_records),
         PeriodicTask("owed purges", PURGE_METRICS_INTERVAL_S, measure_purges),
