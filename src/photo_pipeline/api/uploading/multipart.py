@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Final
 
+import webencodings
 from python_multipart import MultipartParser
 from python_multipart.exceptions import FormParserError
 from python_multipart.multipart import parse_options_header
@@ -43,6 +44,22 @@ class Part:
     name: str
     filename: str
     chunks: AsyncIterator[bytes]
+    charset: str = ""  # as its Content-Type declares it
+
+    def decode(self, content: bytes) -> str:
+        """Decode *content* as UTF-8, or else in the declared charset; raise UnicodeError.
+
+        UTF-8 takes precedence, because some clients declare ISO-8859-1 for every text.
+        """
+        try:
+            return content.decode()
+        except UnicodeDecodeError:
+            encoding = webencodings.lookup(self.charset)
+            if encoding is None:
+                raise
+        text: str
+        text, _ = encoding.codec_info.decode(content)
+        return text
 
 
 class MultipartReader:
@@ -66,7 +83,8 @@ class MultipartReader:
         return None
 
     def _part(self, headers: _Headers) -> Part:
-        if headers.get(b"content-type", b"").lower().startswith(b"multipart/"):
+        content_type = headers.get(b"content-type", b"").lower()
+        if content_type.startswith(b"multipart/"):
             raise InvalidRequestError("nested multipart is not supported")
         disposition = headers.get(b"content-disposition", b"")
         _, parameters = parse_options_header(disposition)
@@ -76,7 +94,9 @@ class MultipartReader:
         name = parameters.get(b"name", b"").decode(errors="surrogateescape")
         filename = parameters.get(b"filename", b"").decode(errors="surrogateescape")
         decoded_name = extended_file_name(disposition) or decode_file_name(filename)
-        return Part(name, decoded_name, self._chunks())
+        _, type_parameters = parse_options_header(content_type)
+        charset = type_parameters.get(b"charset", b"").decode(errors="replace")
+        return Part(name, decoded_name, self._chunks(), charset)
 
     async def _chunks(self) -> AsyncIterator[bytes]:
         while isinstance(item := await self._next_item(), bytes):

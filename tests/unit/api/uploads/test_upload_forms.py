@@ -1,5 +1,6 @@
 """Uploads as browsers and upload widgets send them by default."""
 
+import io
 from collections.abc import Iterable
 from typing import cast
 
@@ -102,9 +103,13 @@ async def test_form_texts_override_embedded_metadata(world: World, client: Clien
 
 
 @pytest.mark.parametrize("name", ["title", "folder", "owner", "alt_text"])
-async def test_a_field_that_is_not_utf_8_is_refused(client: Client, name: str) -> None:
-    form = FormData(quote_fields=False, default_to_multipart=True, charset="cp1251")
-    form.add_field(name, "Ольга")
+@pytest.mark.parametrize("charset", ["", "utf-8", "unknown", "base64", "shift_jis", "iso-2022-kr"])
+async def test_a_field_that_is_neither_utf_8_nor_in_its_charset_is_refused(
+    client: Client, name: str, charset: str
+) -> None:
+    content_type = f"text/plain; charset={charset}" if charset else "text/plain"
+    form = FormData(quote_fields=False, default_to_multipart=True)
+    form.add_field(name, io.BytesIO("Café".encode("cp1252")), content_type=content_type)
     form.add_field("file", PHOTO, filename="harbour.jpg")
     async with client.post("/upload/", data=form) as response:
         problem = await response.json()
