@@ -12,6 +12,7 @@ from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Photos, Selection
 from support.pipeline import make_photo
 
+SECOND = "2021-01-01T10:00:00"
 TIMES = (
     "2021-01-02T00:00:00",
     "2021-01-01T00:30:00+13:00",
@@ -58,25 +59,55 @@ async def test_pages_have_each_photo_once_and_undated_ones_last(
     assert sorted(ids) == sorted(key.id for key in found)
 
 
+async def listed_names(photos: MongoPhotos, selection: Selection, limit: int) -> list[str]:
+    names = []
+    while page := await photos.summaries(selection, limit, UNKNOWN):
+        names += [each.item.filename for each in page]
+        last = page[-1].item
+        selection = replace(selection, after_taken=TakenKey(last.taken_at or "", last.id))
+    return names
+
+
 @pytest.mark.parametrize("limit", [1, 2, 4, 20])
 @pytest.mark.parametrize(("oldest_first", "expected"), [(False, "abcdefg"), (True, "gfedcba")])
 async def test_burst_is_in_the_order_of_its_fractions(
     emptied_photos: MongoPhotos, limit: int, expected: str, *, oldest_first: bool
 ) -> None:
-    photos, second = emptied_photos, "2021-01-01T10:00:00"
+    photos = emptied_photos
     shots = {"a": "", "c": "5", "e": "090", "b": "900", "f": "", "d": "100", "g": "999"}
     times = {"a": "2021-01-01T10:00:01", "g": "2021-01-01T09:59:59"}
     for name, subsecond in shots.items():
-        time = times.get(name, second)
+        time = times.get(name, SECOND)
         embedded = {"taken_at": time, "subsecond": subsecond}
         await photos.insert(make_photo(filename=name, taken_at=time, embedded=embedded))
     selection = Selection(statuses=NOT_DELETED, by_taken=True, oldest_first=oldest_first)
-    names = ""
-    while page := await photos.summaries(selection, limit, UNKNOWN):
-        names += "".join(each.item.filename for each in page)
-        last = page[-1].item
-        selection = replace(selection, after_taken=TakenKey(last.taken_at or "", last.id))
-    assert names == expected
+    assert await listed_names(photos, selection, limit) == list(expected)
     # The photo of a cursor may have been deleted.
-    gone = replace(selection, after_taken=TakenKey(second, "1"))
+    gone = replace(selection, after_taken=TakenKey(SECOND, "1"))
     assert [photo.filename for photo in await photos.page(gone, 9)] == list(expected[1:])
+
+
+@pytest.mark.parametrize("limit", [1, 4, 20])
+@pytest.mark.parametrize("oldest_first", [False, True])
+@pytest.mark.parametrize("is_corrected", [False, True])
+async def test_burst_without_fractions_is_in_the_order_of_its_names(
+    emptied_photos: MongoPhotos, limit: int, *, oldest_first: bool, is_corrected: bool
+) -> None:
+    embedded = {"taken_at": "2021-01-01T09:00:00", "subsecond": "5"} if is_corrected else {}
+    for number in (7, 12, 10, 11, 9, 8):
+        photo = make_photo(filename=f"Hall-{number}.jpg", taken_at=SECOND, embedded=embedded)
+        await emptied_photos.insert(photo)
+    selection = Selection(statuses=NOT_DELETED, by_taken=True, oldest_first=oldest_first)
+
+    names = await listed_names(emptied_photos, selection, limit)
+
+    expected = [f"Hall-{number}.jpg" for number in range(7, 13)]
+    assert names == (expected if oldest_first else expected[::-1])
+
+
+async def test_burst_does_not_compare_the_names_of_two_owners(emptied_photos: MongoPhotos) -> None:
+    for owner, filename in (("sam", "z"), ("ada", "m"), ("sam", "a")):
+        await emptied_photos.insert(make_photo(owner=owner, filename=filename, taken_at=SECOND))
+    selection = Selection(statuses=NOT_DELETED, by_taken=True, oldest_first=True)
+
+    assert await listed_names(emptied_photos, selection, 9) == ["m", "a", "z"]

@@ -1,7 +1,7 @@
 """Read photos by date taken, in either direction: ties by id, and undated photos last.
 
-A burst, the photos of one second, is sorted in memory by EXIF's fractions of a second. They are
-not part of ``taken_at``, because clients rely on its format.
+A burst, the photos of one second, is sorted in memory: by EXIF's fractions of a second, and then by
+file name. The fractions are not part of ``taken_at``, because clients rely on its format.
 
 A TakenKey is a position in this order.
 """
@@ -22,6 +22,7 @@ from photo_pipeline.domain.values.search.taken_order import (
 from photo_pipeline.domain.values.texts.fields import EMBEDDED, SUBSECOND, TAKEN_AT
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
 from photo_pipeline.storage.mongo.queries.changing_photos import find_photos, index_for_changes
+from photo_pipeline.storage.mongo.queries.photo_indexes import NAME_KEY
 
 MAX_BURST: Final = 128  # More photos of one second, such as scans, stay in the order of their ids.
 
@@ -78,8 +79,8 @@ async def page_by_taken(
     until: TakenKey | None = None,
 ) -> list[Document]:
     """Return at most *limit* matching documents that follow the position *after*, up to *until*."""
-    if fields:  # the projection must not exclude EMBEDDED, which has the fractions of a second
-        fields = {name: shown for name, shown in fields.items() if name != EMBEDDED}
+    if fields:  # the projection must not exclude what sorts a burst
+        fields = {name: shown for name, shown in fields.items() if name not in (EMBEDDED, NAME_KEY)}
     changes_index = await index_for_changes(photos, matching)
     search = _TakenSearch(photos, matching, direction, fields, changes_index)
     page: list[Document] = []
@@ -151,9 +152,7 @@ class _TakenSearch:
         if photo_count > len(tied):
             start = self.direction.before(taken_at)
             tied = await self.read(start, self.direction.after(taken_at), MAX_BURST)
-        if not any(map(_subsecond, tied)):
-            return []
-        return sorted(tied, key=_subsecond, reverse=self.direction is LATEST_FIRST)
+        return sorted(tied, key=_burst_key, reverse=self.direction is LATEST_FIRST)
 
 
 def _following(photo_id: str, burst: list[Document]) -> list[Document]:
@@ -165,6 +164,15 @@ def _following(photo_id: str, burst: list[Document]) -> list[Document]:
     if photo_id not in ids:
         return burst
     return burst[ids.index(photo_id) + 1 :]
+
+
+def _burst_key(document: Document) -> tuple[str, str, str]:
+    """Return the sort key of a photo within its second.
+
+    Only names of one owner are compared. Otherwise a user could find out the file name of another's
+    public photo, by uploading photos with the same time.
+    """
+    return _subsecond(document), document.get("owner") or "", document.get(NAME_KEY) or ""
 
 
 def _subsecond(document: Document) -> str:
