@@ -39,7 +39,11 @@ def decoding_as(version: DecoderVersion) -> Iterator[None]:
 
 
 def is_legacy() -> bool:
-    return _version.get() < DecoderVersion.CURRENT
+    return _version.get() <= DecoderVersion.WIDE_PALETTES
+
+
+def is_lenient_with_jpeg() -> bool:
+    return _version.get() <= DecoderVersion.LENIENT_JPEG
 
 
 def orient_as_stored(name: str, image: Image.Image) -> None:

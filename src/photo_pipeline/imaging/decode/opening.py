@@ -14,7 +14,7 @@ from PIL.TiffImagePlugin import TiffImageFile
 from photo_pipeline.domain.values.pictures.edit import Area, PhotoEdit, Size
 from photo_pipeline.domain.values.stage import Note
 from photo_pipeline.errors import PhotoPipelineError, UnreadableImageError
-from photo_pipeline.imaging.containers.jpeg_segments import EOI
+from photo_pipeline.imaging.containers.jpeg_segments import EOI, SIGNATURE
 from photo_pipeline.imaging.decode import orientation, pixel_shape
 from photo_pipeline.imaging.decode.colour import Gamut, fitting_gamut, is_usable, to_gamut
 from photo_pipeline.imaging.decode.colour_spaces.conversion import (
@@ -31,10 +31,12 @@ from photo_pipeline.imaging.decode.jpeg.truncation import (
     FASTEST_SCALE,
     hold_back_end,
     is_arithmetic,
+    is_broken_off,
     is_nearly_whole,
     is_whole,
     may_be_filled,
 )
+from photo_pipeline.imaging.decode.legacy import is_lenient_with_jpeg
 from photo_pipeline.imaging.decode.playback import is_playable
 from photo_pipeline.imaging.decode.readers.tiff import is_negative
 from photo_pipeline.imaging.decode.samples import (
@@ -78,6 +80,7 @@ def open_noted(
     Refuses a truncated file, even if its decoder fills in the missing pixels. A JPEG that lacks
     at most its last few blocks is accepted. *box* applies after the *edit*.
     """
+    _refuse_broken_off_jpeg(data)
     decode = partial(
         _open,
         box=box,
@@ -256,6 +259,14 @@ def _covered(image: Image.Image, areas: list[Area], reduced_from: Size | None) -
         areas = [spread(area, reduced_from, image.size) for area in areas]
     cover(image, areas)
     return plain(image)  # drops the alpha if all transparent pixels are covered
+
+
+def _refuse_broken_off_jpeg(data: bytes) -> None:
+    if not data.startswith(SIGNATURE) or is_lenient_with_jpeg():
+        return
+    with only_our_errors():
+        if is_broken_off(data):
+            raise UnreadableImageError(_TRUNCATED)
 
 
 def _is_nearly_whole_jpeg(data: bytes) -> bool:

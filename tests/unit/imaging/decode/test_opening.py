@@ -449,6 +449,48 @@ def test_a_progressive_jpeg_needs_its_last_scan() -> None:
         open_noted(data[: data.rindex(b"\xff\xc4", 0, second_scan_at) - 10])
 
 
+def zero_filled(data: bytes, kept_share: float) -> bytes:
+    """Return what a broken copy leaves of a file whose space was reserved."""
+    return data[: int(len(data) * kept_share)].ljust(len(data), b"\0")
+
+
+@pytest.mark.parametrize("options", [{"progressive": True}, {"quality": 100}, {"optimize": True}])
+@pytest.mark.parametrize("share", [0.2, 0.5, 0.8])
+def test_a_jpeg_with_zeros_in_place_of_its_end_is_refused(options: Any, share: float) -> None:
+    with pytest.raises(UnreadableImageError, match="truncated"):
+        open_noted(zero_filled(save(CAT, "JPEG", **options), share))
+
+
+def test_a_progressive_jpeg_that_ends_between_two_scans_is_refused() -> None:
+    data = save(CAT, "JPEG", progressive=True)
+    with pytest.raises(UnreadableImageError, match="truncated"):
+        open_noted(data[: data.rindex(b"\xff\xc4")])
+
+
+@pytest.mark.parametrize("progressive", [False, True])
+@pytest.mark.parametrize("end", [b"\xff\xd9", b""])
+def test_zeros_after_the_picture_are_no_damage(progressive: bool, end: bytes) -> None:
+    data = save(CAT, "JPEG", progressive=progressive)
+    assert open_noted(data[:-2] + end + bytes(5000)).image == open_noted(data).image
+
+
+def test_an_even_area_that_is_coded_as_zeros_is_no_damage() -> None:
+    image = Image.new("L", (256, 512), "white")
+    image.paste(CAT.resize((256, 64)))
+    files = (save(image, "JPEG", optimize=True, quality=quality) for quality in range(50, 99))
+    data = next(file for file in files if file.endswith(bytes(100) + b"\xff\xd9"))
+    assert open_noted(data[:-2]).image == open_noted(data).image
+
+
+def test_a_baseline_jpeg_with_odd_headers_may_lack_its_end_marker() -> None:
+    data = save(CAT, "JPEG")
+    without_range = data.replace(b"\3\x11\0\x3f\0", b"\3\x11\0\0\0", 1)
+    with_stray_bytes = data[:20] + b"stray" + data[20:]
+    assert without_range != data
+    for odd in (without_range, with_stray_bytes):
+        assert open_noted(odd[:-2]).image == open_noted(data).image
+
+
 @pytest.mark.parametrize("progressive", [False, True])
 def test_a_jpeg_with_a_thumbnail_may_lack_its_end_marker(progressive: bool) -> None:
     thumbnail = b"JFXX\0\x10" + save(CAT.resize((40, 30)), "JPEG")

@@ -211,6 +211,20 @@ async def test_only_a_stored_file_stays_sideways(site: Site) -> None:
         assert open_upright(site.rendition).size == (32, 21)
 
 
+async def test_only_a_stored_jpeg_may_have_zeros_in_place_of_its_end(site: Site) -> None:
+    whole = save(Image.radial_gradient("L"), "JPEG", progressive=True)
+    broken = whole[: len(whole) // 2] + bytes(20_000)
+    await site.send(broken)
+    await site.world.run()
+    assert (site.photo.error.code, site.photo.public) == ("unreadable_image", False)
+
+    with patch.object(acceptance, "new_photo", partial(new_photo, decoder_version=3)):
+        await site.send(broken)
+    await site.world.run()
+    async for _ in site.change_in_every_way():
+        assert (site.photo.status, site.photo.public) == ("done", True)
+
+
 async def test_size_from_a_stored_original_keeps_the_cover_in_place() -> None:
     picture = Image.new("RGB", (640, 400), "blue")
     picture.paste("red", (0, 0, 300, 400))

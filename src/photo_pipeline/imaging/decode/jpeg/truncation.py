@@ -8,6 +8,9 @@ For the rest, ``is_whole`` appends different bytes, which change the result only
 
 Neither method works with arithmetic coding: its decoder cannot wait, and encoders drop zeros at the
 end. Such a file counts as whole if it has its end marker.
+
+The decoder also gets a value for every pixel if whole scans are missing, or if a broken copy has
+zeros in place of its end. ``is_broken_off`` finds these files.
 """
 
 import io
@@ -17,7 +20,8 @@ from typing import Final
 from PIL import Image, ImageChops
 from PIL.JpegImagePlugin import JpegImageFile
 
-from photo_pipeline.imaging.containers.jpeg_segments import EOI, SOS, head, segments
+from photo_pipeline.imaging.containers.jpeg_segments import EOI, SOS, head, lenient_segments
+from photo_pipeline.imaging.decode.header import reopened
 
 ARITHMETIC: Final = frozenset({0xC9, 0xCA})  # Frame markers of arithmetic coding (table B.1).
 
@@ -34,6 +38,7 @@ FLAT_CORNER: Final = (64, 16)
 filled it in, but hardly ever in a photo."""
 
 COEFFICIENTS: Final = 64  # of each block
+SHORTEST_NOTICED_CUT_BYTES: Final = 2  # The last byte may be padding, except for one bit.
 
 
 def is_arithmetic(data: bytes) -> bool:
@@ -80,7 +85,21 @@ def is_nearly_whole(data: bytes) -> bool:
         return not may_be_filled(first, 1) or is_whole(data, FASTEST_SCALE)
     _, corner_height = FLAT_CORNER
     is_in_last_rows = first_changed_row >= first.height - corner_height - 1  # chroma bleeds
-    return is_in_last_rows and _has_last_scan(data, channels=len(first.getbands()))
+    return is_in_last_rows and _has_last_scan(first, data)
+
+
+def is_broken_off(data: bytes) -> bool:
+    """Return whether a JPEG without an end marker lacks a scan, or has zeros in place of pixels."""
+    if _end_marker_at(data) is not None:
+        return False
+    header = reopened(data)  # checks the limits on pixels and scans before anything is decoded
+    if not _has_last_scan(header, data):
+        return True
+    if not data.endswith(b"\0") or is_nearly_whole(data.rstrip(b"\0")):
+        return False
+    # An even area can be coded as zeros too, but these end where the picture ends.
+    ends_with_picture = is_whole(data) and not is_whole(data[:-SHORTEST_NOTICED_CUT_BYTES])
+    return not ends_with_picture
 
 
 def _end_marker_at(data: bytes) -> int | None:
@@ -100,14 +119,17 @@ def _completions(data: bytes, scale: int) -> Iterator[Image.Image]:
         yield image
 
 
-def _has_last_scan(data: bytes, channels: int) -> bool:
+def _has_last_scan(image: Image.Image, data: bytes) -> bool:
     """Return whether the scans of a JPEG reach the lowest bit of every coefficient."""
-    scan_headers = [data[start:end] for marker, start, end in segments(data).found if marker == SOS]
+    found = lenient_segments(data).found
+    scan_headers = [data[start:end] for marker, start, end in found if marker == SOS]
     finished = 0
     for scan_channels, *_, first, last, bits in scan_headers:  # ITU-T T.81, B.2.3
-        if bits % 16 == 0:  # the low four bits say how many bits are still to come
+        if "progressive" not in image.info:  # the range has no meaning, and some cameras write 0
+            finished += scan_channels * COEFFICIENTS
+        elif bits % 16 == 0:  # the low four bits say how many bits are still to come
             finished += scan_channels * (last - first + 1)
-    return finished >= channels * COEFFICIENTS
+    return finished >= len(image.getbands()) * COEFFICIENTS
 
 
 def may_be_filled(image: Image.Image, scale: int) -> bool:
