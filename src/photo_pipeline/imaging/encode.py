@@ -166,16 +166,21 @@ def encode(
     encoding: Encoding,
     fields: Fields = NO_FIELDS,
     gamut: Gamut = Gamut.SRGB,
+    *,
+    dpi: int | None = None,
 ) -> Picture:
     """Encode *image* (RGB or RGBA) as the picture *name*.
 
     The pixels and the background are in *gamut*. Writes *fields* as EXIF and XMP, but no other
     metadata, and no colour profile for sRGB. Clears the colours of fully transparent pixels.
+    A JPEG or PNG gets the print resolution *dpi*.
     """
     format_ = written_format(encoding, image)
     if format_ == "jpeg":
         image = flat(image, encoding.background)
     options = _OPTIONS[format_](encoding) | save_options(format_, fields)
+    if dpi:
+        options["dpi"] = dpi, dpi
     image = modes.without_hidden_colours(image)
     if format_ == "png" and isinstance(encoding, ExactEncoding):
         image = modes.with_palette(image)

@@ -291,24 +291,34 @@ async def test_a_database_without_finished_photos_is_not_called_intact(
     assert (status, report["photos"], report["skipped"]) == (2, 0, {"queued": 1})
 
 
+@pytest.mark.parametrize(
+    ("stage", "name", "older"), [("resize", "80", 2), ("watermark", "original-watermarked", 1)]
+)
 async def test_an_older_version_may_have_read_other_texts_to_keep(
-    space: Space, photos: Photos, blobs: Blobs, stored: list[Photo]
+    space: Space,
+    photos: Photos,
+    blobs: Blobs,
+    monkeypatch: pytest.MonkeyPatch,
+    stage: str,
+    name: str,
+    older: int,
 ) -> None:
     """It may have read Windows-1252 as Latin-1, for example."""
-    photo, out = stored[0], io.BytesIO()
-    image = Image.open(io.BytesIO(await bytes_of(photo, blobs, "80")))
+    preset = {**stored_photos.PRESET, "watermark": {"renditions": ["original"]}}
+    monkeypatch.setattr(stored_photos, "PRESET", preset)
+    photo = await finished_photo(photos, blobs, small_photo(Random(1)))  # noqa: S311
+    out = io.BytesIO()
+    image = Image.open(io.BytesIO(await bytes_of(photo, blobs, name)))
     image.save(out, "JPEG", quality=90, **save_options("jpeg", {"copyright": "(c) E ample"}))
-    await replaced(photos, blobs, photo, "80", out.getvalue())
+    await replaced(photos, blobs, photo, name, out.getvalue())
     status, report = await verify(space, "--photo", photo.id)
-    assert {(v["rendition"], v["what"]) for v in report["violations"]} == {("80", "privacy")}
+    assert {(v["rendition"], v["what"]) for v in report["violations"]} == {(name, "privacy")}
     photo = await photos.get(photo.id)
-    slot = photo.stages["resize"].model_copy(update={"recipe": "0" * 32})
+    slot = photo.stages[stage].model_copy(update={"recipe": "0" * 32})
     await photos.remove(photo.id)
-    assert await photos.insert(
-        photo.model_copy(update={"stages": {**photo.stages, "resize": slot}})
-    )
+    assert await photos.insert(photo.model_copy(update={"stages": {**photo.stages, stage: slot}}))
     status, report = await verify(space, "--photo", photo.id)
-    assert (status, report["older"]) == (0, 2)
+    assert (status, report["older"]) == (0, older)
 
 
 async def test_alt_text_of_an_upload_may_equal_the_embedded_one(

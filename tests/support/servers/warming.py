@@ -58,7 +58,7 @@ def warm_up() -> list[object]:
     read_plans(read_settings({}))
     web.Application().add_routes(routes(all_endpoints()))  # ``re`` keeps the compiled patterns
     web_ui._index()  # reads the locales
-    decode_file_name("cat.jpg")  # loads the tables of chardet
+    decode_file_name("caf\udce9.jpg")  # loads the tables of chardet
     return loaded
 
 

@@ -8,8 +8,10 @@ from typing import Any, NamedTuple
 
 from photo_pipeline.backup.verify.report import PhotoFindings, Violation
 from photo_pipeline.domain.photo import Photo, Rendition
+from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.stored import listed_groups
 from photo_pipeline.domain.values.pictures.content_credentials import EXTENSION, Credentials
+from photo_pipeline.domain.values.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.values.receipt import Receipt
 from photo_pipeline.domain.values.stage import ORIGINAL, Stage
 from photo_pipeline.domain.values.texts.groups import FIELDS, with_implied
@@ -129,7 +131,7 @@ class PhotoCheck:
             # A missing or damaged input cannot be compared. An input that only leaks metadata can.
             unusable_names = {each.rendition for each in earlier if each.what != "privacy"}
             ignored_groups = _ignored_groups(
-                input_names, earlier, parameters, same_version=same_version
+                name, input_names, earlier, parameters, same_version=same_version
             )
             inputs = {each: files[each] for each in input_names if each not in unusable_names}
             if not outputs or not inputs:
@@ -173,6 +175,7 @@ class PhotoCheck:
 
 
 def _ignored_groups(
+    stage_name: str,
     input_names: Collection[str],
     violations: Collection[Violation],
     parameters: Mapping[str, Any],
@@ -188,6 +191,8 @@ def _ignored_groups(
     if not same_version:
         # The preset keeps these groups, but an older version may have read other values.
         groups |= with_implied(listed_groups(parameters) or ())
+        if stage_name == WATERMARK and ORIGINAL in input_names:  # its copy keeps the default groups
+            groups |= with_implied(MetadataParameters().keep)
     return groups
 
 

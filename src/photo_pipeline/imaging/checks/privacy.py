@@ -15,7 +15,7 @@ from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.imaging.checks.colour_profile import is_our_profile
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind
 from photo_pipeline.imaging.decode.colour import Gamut
-from photo_pipeline.imaging.metadata.exif import ORIENTATION, has_hidden_bytes
+from photo_pipeline.imaging.metadata.exif import DISPLAY_TAG, has_hidden_bytes
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, block_items, file_blocks
 from photo_pipeline.imaging.metadata.items import Item
 
@@ -37,8 +37,8 @@ def privacy(
     *expected* are the fields that the rendition should contain, with their values. Its *gain_map*,
     from ``gain_map.container.split``, must contain no metadata. If its *gamut* is Display P3, it
     may have our colour profile. If it *is_copy* of a JPEG's coded picture, it may have any profile,
-    Adobe's marker and an orientation. The receipt's ``found`` counts all other metadata by group,
-    and is empty for a clean rendition.
+    Adobe's marker, an orientation and a print resolution. The receipt's ``found`` counts all other
+    metadata by group, and is empty for a clean rendition.
     """
     kept_fields: dict[str, str] = {}
     leaks: list[str] = []
@@ -53,7 +53,7 @@ def privacy(
             continue
         for item in _checked(block):
             rendition_groups.add(item.group)
-            if is_copy and (block.kind in _FOR_DECODING or item == ORIENTATION):
+            if is_copy and (block.kind in _FOR_DECODING or item == DISPLAY_TAG):
                 continue
             if block.kind in STANDARDS and item.field and expected.get(item.field) == item.value:
                 kept_fields[item.field] = item.value

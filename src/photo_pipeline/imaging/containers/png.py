@@ -14,6 +14,8 @@ CHECKSUM_BYTES: Final = 4
 COLOUR_TYPE_AT: Final = 25  # in the first chunk, IHDR
 PALETTE: Final = 3  # a colour type
 PICTURE: Final = frozenset({b"IHDR", b"PLTE", b"tRNS", b"IDAT", b"acTL", b"fcTL", b"fdAT", b"IEND"})
+RESOLUTION: Final = b"pHYs"
+RESOLUTION_BYTES: Final = 9  # At this size, it counts as a part of the picture, like a JPEG's JFIF.
 CREDENTIALS: Final = b"caBX"
 KINDS: Final[dict[bytes, BlockKind]] = {
     b"iCCP": BlockKind.ICC,
@@ -66,7 +68,8 @@ def png_blocks(data: bytes) -> Iterator[Block]:
             if trailing := data[start:end] + data[chunk_end:]:  # IEND must be empty, and the last
                 yield Block(BlockKind.TRAILING, trailing)
             return
-        if kind not in PICTURE:
+        is_resolution = kind == RESOLUTION and end - start == RESOLUTION_BYTES
+        if kind not in PICTURE and not is_resolution:
             yield _block(kind, data[start:end])
     raise BrokenContainerError("the file is truncated")
 

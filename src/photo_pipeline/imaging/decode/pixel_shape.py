@@ -80,6 +80,11 @@ def _densities(image: Image.Image) -> Iterator[tuple[Any, Any]]:
         yield image.tag_v2.get(X_RESOLUTION, 1), image.tag_v2.get(Y_RESOLUTION, 1)
     with suppress(Exception):  # the parser may raise anything on damaged EXIF
         exif = Image.Image.getexif(image)  # the PNG plug-in's override would decode all pixels
-        in_centimetres = exif.get(ExifTags.Base.ResolutionUnit) == CENTIMETRES
-        unit = CENTIMETRES_PER_INCH if in_centimetres else 1
-        yield exif[ExifTags.Base.XResolution] * unit, exif[ExifTags.Base.YResolution] * unit
+        yield exif_density(exif)
+
+
+def exif_density(exif: Image.Exif) -> tuple[Any, Any]:
+    """Return the horizontal and vertical pixels per inch; raise an error if *exif* lacks them."""
+    in_centimetres = exif.get(ExifTags.Base.ResolutionUnit) == CENTIMETRES
+    unit = CENTIMETRES_PER_INCH if in_centimetres else 1
+    return exif[ExifTags.Base.XResolution] * unit, exif[ExifTags.Base.YResolution] * unit

@@ -16,7 +16,7 @@ from photo_pipeline.imaging.containers.tiff import BIG_TIFF, MAX_PREVIEWS, is_re
 from photo_pipeline.imaging.metadata.iptc import flag_edited, read_digest
 from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
 from photo_pipeline.imaging.metadata.xmp import LISTS
-from photo_pipeline.runtime.text.legacy_encodings import guess_text
+from photo_pipeline.runtime.text.legacy_encodings import Decode, guess_text
 
 MAX_TAGS: Final = 4096
 """Limit per directory. Cameras write a few hundred tags, and Pillow takes microseconds for each."""
@@ -89,7 +89,9 @@ GROUPS: Final[dict[int, Group]] = {
     for tag in tags
 }
 """Tag → group; all other tags are technical."""
-ORIENTATION: Final = Item(Group.TECHNICAL, read_as="orientation")
+DISPLAY_TAGS: Final = frozenset({Base.Orientation, Base.XResolution, Base.YResolution})
+"""Tags that say how to display or print the picture, each with one number."""
+DISPLAY_TAG: Final = Item(Group.TECHNICAL, read_as="display")
 
 HEAD: Final = b"II*\0\x08\0\0\0"  # A little-endian TIFF header; the first directory is at byte 8.
 NUMBER_BYTES: Final = 8  # The size of the longest number, a RATIONAL.
@@ -117,7 +119,7 @@ class Directory(ImageFileDirectory_v2):
             del self[tag]
 
 
-def exif_items(data: bytes, *, is_file: bool = False) -> list[Item | Block]:
+def exif_items(data: bytes, decode: Decode, *, is_file: bool = False) -> list[Item | Block]:
     """Return the metadata in a TIFF structure, up to the first damage.
 
     Metadata of other standards is returned as blocks. With *is_file* the structure is a TIFF
@@ -127,13 +129,13 @@ def exif_items(data: bytes, *, is_file: bool = False) -> list[Item | Block]:
     # Pillow warns about every odd tag. The filter is not thread-safe, but stages run in processes.
     with warnings.catch_warnings(action="ignore"):
         try:
-            items.extend(_read(data, is_file=is_file))
+            items.extend(_read(data, decode, is_file=is_file))
         except Exception:  # noqa: BLE001  # Pillow may raise anything on a broken structure
             items.append(Item(Group.UNKNOWN))
     return items
 
 
-def _read(data: bytes, *, is_file: bool) -> Iterator[Item | Block]:
+def _read(data: bytes, decode: Decode, *, is_file: bool) -> Iterator[Item | Block]:
     # Pillow calls ``getbuffer`` on a bare BytesIO, which copies the whole file.
     file = io.BufferedReader(io.BytesIO(data))
     main = _load(file)
@@ -150,11 +152,11 @@ def _read(data: bytes, *, is_file: bool) -> Iterator[Item | Block]:
         if tag in raw:
             yield flag_edited(Block(kind, raw[tag]), digest)
     for directory in (main, *previews):
-        yield from _tags(directory)
+        yield from _tags(directory, decode)
     if main.next not in {0, main.offset}:  # another directory follows
         yield Item(Group.FURTHER_PICTURES if is_file else Group.THUMBNAIL)
     if IFD.Exif in main:
-        yield from _tags(_load(file, main[IFD.Exif]))
+        yield from _tags(_load(file, main[IFD.Exif]), decode)
     if IFD.GPSInfo in main:
         yield from (Item(Group.GPS) for _ in _load(file, main[IFD.GPSInfo]))
 
@@ -183,21 +185,22 @@ def _count(file: BinaryIO, start: int) -> int:
     return int.from_bytes(file.read(8 if BIG_TIFF in head[2:] else 2), order)
 
 
-def _tags(directory: Directory) -> Iterator[Item]:
+def _tags(directory: Directory, decode: Decode) -> Iterator[Item]:
     for tag in directory:  # Pillow decodes a value only when it is asked for
         if tag in FIELDS:
-            yield _field_item(tag, directory[tag])
+            yield _field_item(tag, directory[tag], decode)
         elif tag in WINDOWS_TEXTS:
             text = directory.raw[tag].decode("utf-16-le", "ignore")
             field = WINDOWS_TEXTS[tag]
             text = text.replace(";", "; ") if field in LISTS else text
             yield Item(GROUPS[tag], value=as_field(field, text), read_as=field)
         elif tag in READ_ONLY:
-            yield Item(GROUPS[tag], value=_text(ASCII, directory[tag]), read_as=READ_ONLY[tag])
+            text = _text(ASCII, directory[tag], decode)
+            yield Item(GROUPS[tag], value=text, read_as=READ_ONLY[tag])
         elif tag in SENSITIVITIES:
-            yield Item(GROUPS[tag], value=_text(LONG, directory[tag]), read_as="iso")
-        elif tag == Base.Orientation and len(directory.raw[tag]) <= NUMBER_BYTES:
-            yield ORIENTATION
+            yield Item(GROUPS[tag], value=_text(LONG, directory[tag], decode), read_as="iso")
+        elif tag in DISPLAY_TAGS and len(directory.raw[tag]) <= NUMBER_BYTES:
+            yield DISPLAY_TAG
         elif tag == EXIF_VERSION:
             if len(directory[tag]) != len(VERSION):  # report it unless it is a plain version
                 yield Item(Group.TECHNICAL)
@@ -205,11 +208,11 @@ def _tags(directory: Directory) -> Iterator[Item]:
             yield Item(GROUPS.get(tag, Group.TECHNICAL))
 
 
-def _field_item(tag: int, value: Any) -> Item:
+def _field_item(tag: int, value: Any, decode: Decode) -> Item:
     field, type_ = FIELDS[tag]
     if tag in DEVICE_NAMES and isinstance(value, str):
         value, _, _ = value.partition("\0")
-    return Item(GROUPS[tag], field, _text(type_, value))
+    return Item(GROUPS[tag], field, _text(type_, value, decode))
 
 
 class _Recorder(io.BytesIO):
@@ -251,14 +254,14 @@ def has_hidden_bytes(data: bytes) -> bool:
 def _is_longer_than_its_text(directory: Directory, tag: int) -> bool:
     """Return whether a tag has more bytes than the text or number that is read from it."""
     _, type_ = FIELDS[tag]
-    text = _text(type_, directory[tag])
+    text = _text(type_, directory[tag], guess_text)
     value = directory.raw[tag].rstrip(b"\0 ")
     if tag in DEVICE_NAMES and b"\0" in value:
         return True
     return len(value) > max(NUMBER_BYTES, len(text.encode()))
 
 
-def _text(type_: int, value: Any) -> str:
+def _text(type_: int, value: Any, decode: Decode) -> str:
     """Return *value* as text, in the form that it has in a tag of *type_*.
 
     Some programs write an f-number as an integer, or an ISO speed as a text. Returns "" for
@@ -272,7 +275,7 @@ def _text(type_: int, value: Any) -> str:
         text = f"{value.numerator}/{value.denominator}"
     elif isinstance(value, bytes):
         # A copyright may have two parts: the photographer's and the editor's.
-        parts = (one_line(guess_text(part)) for part in value.split(b"\0"))
+        parts = (one_line(decode(part)) for part in value.split(b"\0"))
         text = one_line("; ".join(part for part in parts if part))
     else:
         text = str(value)
@@ -301,8 +304,8 @@ def _numbers(type_: int, text: str) -> tuple[int, ...]:
     return tuple(number // divisor for number in numbers)
 
 
-def make_exif(fields: Mapping[str, str], orientation: int | None = None) -> bytes:
-    """Return a TIFF structure with *fields*, or b"" if EXIF has no tag for any of them.
+def make_exif(fields: Mapping[str, str], display_tags: Mapping[int, int] | None = None) -> bytes:
+    """Return a TIFF structure with *fields* and *display_tags*, or b"" if it would have no tag.
 
     Equal fields give equal bytes. Texts are UTF-8, as the Metadata Working Group advises.
     ``Image.Exif`` takes no types, and would write a lens such as "Voigtländer" as numbers or with
@@ -316,8 +319,7 @@ def make_exif(fields: Mapping[str, str], orientation: int | None = None) -> byte
             directory = main if tag in IN_IFD0 else exif_ifd
             directory.tagtype[tag] = type_
             directory[tag] = value
-    if orientation is not None:
-        main[Base.Orientation] = orientation
+    main.update(display_tags or {})
     if not exif_ifd:
         return HEAD + main.tobytes(len(HEAD)) if main else b""
     exif_ifd[EXIF_VERSION] = VERSION

@@ -35,7 +35,7 @@ from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
 from photo_pipeline.imaging.metadata.manifest_items import manifest_items
 from photo_pipeline.imaging.metadata.xmp import LISTS, xmp_items
 from photo_pipeline.imaging.metadata.xmp_packet import make_xmp
-from photo_pipeline.runtime.text.legacy_encodings import guess_text
+from photo_pipeline.runtime.text.legacy_encodings import Decode, guess_text, with_guessed_encoding
 
 MAX_NESTING: Final = 4
 """XMP in Photoshop resources in EXIF is three levels deep. Deeper nesting means a forged file."""
@@ -102,7 +102,7 @@ def read_metadata(data: bytes) -> Metadata:
     first in _STANDARDS wins.
     """
     # Keep values that look like camera defaults, because in a rendition a user has supplied them.
-    return read_blocks(file_blocks(data, every_byte=False), verbatim=True)
+    return read_blocks(lambda: file_blocks(data, every_byte=False), verbatim=True)
 
 
 class _Rank(NamedTuple):
@@ -116,9 +116,15 @@ _ValuesByField = dict[str, dict[_Rank, str]]
 """Values by field and rank."""
 
 
-def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
-    """Return the metadata in *blocks*, without cameras' default values unless *verbatim*."""
-    values_by_field, groups = _collect(blocks, verbatim=verbatim)
+def read_blocks(find_blocks: Callable[[], Iterable[Block]], *, verbatim: bool = False) -> Metadata:
+    """Return the metadata in a file's blocks, without cameras' default values unless *verbatim*.
+
+    *find_blocks* may be called twice. A list of all blocks might not fit into memory, because they
+    can be compressed.
+    """
+    values_by_field, groups = with_guessed_encoding(
+        lambda decode: _collect(find_blocks(), decode, verbatim=verbatim)
+    )
 
     parse = capture_time.parse_capture_time if verbatim else capture_time.parse_device_time
     times = {name: _time(values_by_field, prefix, parse) for name, prefix in _TIME_PREFIXES.items()}
@@ -137,12 +143,14 @@ def read_blocks(blocks: Iterable[Block], *, verbatim: bool = False) -> Metadata:
     )
 
 
-def _collect(blocks: Iterable[Block], *, verbatim: bool) -> tuple[_ValuesByField, set[Group]]:
+def _collect(
+    blocks: Iterable[Block], decode: Decode, *, verbatim: bool
+) -> tuple[_ValuesByField, set[Group]]:
     """Return the values in *blocks* by field and rank, and the groups of all their metadata."""
     groups: set[Group] = set()
     found: list[tuple[str, _Rank, str]] = []
     for block in blocks:
-        for standard, item in block_items(block):
+        for standard, item in block_items(block, decode):
             groups.add(item.group)
             name = item.field or item.read_as
             if name and item.value:
@@ -199,44 +207,46 @@ def file_blocks(data: bytes, *, every_byte: bool) -> Iterator[Block]:
     return iter(())
 
 
-def block_items(block: Block, nesting: int = 0) -> Iterator[tuple[BlockKind, Item]]:
+def block_items(
+    block: Block, decode: Decode = guess_text, nesting: int = 0
+) -> Iterator[tuple[BlockKind, Item]]:
     """Yield each piece of metadata in *block*, with the standard that it is written in."""
     parsed: Iterable[Item | Block]
     match block.kind:
         case _ if nesting > MAX_NESTING:
             parsed = (Item(Group.UNKNOWN),)
         case BlockKind.EXIF | BlockKind.TIFF:
-            parsed = exif_items(block.data, is_file=block.kind is BlockKind.TIFF)
+            parsed = exif_items(block.data, decode, is_file=block.kind is BlockKind.TIFF)
         case BlockKind.XMP:
-            parsed = xmp_items(block.data)
+            parsed = xmp_items(block.data, decode)
         case BlockKind.IPTC | BlockKind.EDITED_IPTC:
-            parsed = iptc_items(block.data)
+            parsed = iptc_items(block.data, decode)
         case BlockKind.PHOTOSHOP:
             parsed = resource_blocks(block.data)
         case BlockKind.CREDENTIALS:
             parsed = manifest_items(block.data)
         case BlockKind.TEXT:
             name = TEXT_FIELDS.get(block.name.lower(), "")
-            text = one_line(guess_text(block.data))
+            text = one_line(decode(block.data))
             parsed = (Item(FIELDS.get(name, Group.TEXT), name, text),)
         case _:
             parsed = (Item(Group(block.kind)),)
     for part in parsed:
         if isinstance(part, Block):
-            yield from block_items(part, nesting + 1)
+            yield from block_items(part, decode, nesting + 1)
         else:
             yield block.kind, part
 
 
 def save_options(
-    format_: str, fields: Mapping[str, str], orientation: int | None = None
+    format_: str, fields: Mapping[str, str], display_tags: Mapping[int, int] | None = None
 ) -> dict[str, Any]:
     """Return the options with which Pillow's ``save`` writes *fields* and no other metadata.
 
     Writes EXIF (creator, copyright, camera, time) and XMP (all but camera and time), because many
     programs read only one of them. *format_* is jpeg, png, webp or avif.
     """
-    exif = make_exif(fields, orientation)
+    exif = make_exif(fields, display_tags)
     xmp = make_xmp(fields)
     options: dict[str, Any] = {}
     if exif:

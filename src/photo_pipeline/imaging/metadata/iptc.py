@@ -13,7 +13,7 @@ from typing import Final
 from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.imaging.containers.blocks import DAMAGE, Block, BlockKind
 from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
-from photo_pipeline.runtime.text.legacy_encodings import guess_text
+from photo_pipeline.runtime.text.legacy_encodings import Decode
 
 TAG_MARKER: Final = 0x1C
 HEADER_BYTES: Final = 5  # of a dataset: marker, record, number, and 2 bytes of length
@@ -79,7 +79,7 @@ DIGEST: Final = 0x0425
 """The resource with the MD5 that the IPTC datasets had when they were last copied to XMP."""
 
 
-def iptc_items(data: bytes) -> Iterator[Item]:
+def iptc_items(data: bytes, decode: Decode) -> Iterator[Item]:
     """Yield the metadata in IPTC datasets, up to the first damage."""
     yield Item(Group.IPTC)
     position = 0
@@ -94,15 +94,15 @@ def iptc_items(data: bytes) -> Iterator[Item]:
         value_start = position + HEADER_BYTES
         position = value_start + length
         value = data[value_start:position]
-        text = one_line(value.decode(codec, "replace") if codec else guess_text(value))
         if (record, number) == (ENVELOPE, CHARACTER_SET):  # an escape sequence, such as ESC - A
             is_iso_8859 = value[1:2] in b",-./"
             codec = CODECS.get(value[2:], "") if is_iso_8859 else ""
-        if record != APPLICATION:
+        if record != APPLICATION or number not in GROUPS:  # other datasets may be binary
             continue
+        text = one_line(value.decode(codec, "replace") if codec else decode(value))
         if number in LISTS:
             lists.setdefault(number, []).append(text)
-        elif number in GROUPS:
+        else:
             yield Item(GROUPS[number], FIELDS.get(number, ""), text, READ_AS.get(number, ""))
     for number, values in lists.items():
         field = FIELDS[number]

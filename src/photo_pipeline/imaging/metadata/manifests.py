@@ -42,7 +42,7 @@ def find_manifests(data: bytes) -> Manifests:
 def _blocks(data: bytes) -> Iterator[Block]:
     for block in file_blocks(data, every_byte=False):
         if block.kind is BlockKind.TIFF:  # a whole file
-            parts = exif_items(block.data, is_file=True)
+            parts = exif_items(block.data, lambda _: "", is_file=True)  # no text is needed
             yield from (part for part in parts if isinstance(part, Block))
         else:
             yield block

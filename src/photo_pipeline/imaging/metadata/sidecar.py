@@ -15,5 +15,6 @@ FIELDS: Final = frozenset({*STORED, *xmp.FIELDS.values()}) - {TOLD_BY, *EXPOSURE
 
 def read_sidecars(packets: Iterable[bytes]) -> dict[str, str]:
     """Return the fields of XMP *packets*; the first packet that has a field wins."""
-    texts = read_blocks(Block(BlockKind.XMP, packet) for packet in packets).texts
+    blocks = [Block(BlockKind.XMP, packet) for packet in packets]
+    texts = read_blocks(lambda: blocks).texts
     return {name: text for name, text in texts.items() if name in FIELDS}

@@ -63,7 +63,7 @@ def read_upload(data: bytes) -> UploadMetadata:
 
     The XMP overrides the manifests, unless only the manifests label the picture as made by AI.
     """
-    metadata = read_blocks(file_blocks(data, every_byte=False))
+    metadata = read_blocks(lambda: file_blocks(data, every_byte=False))
     manifests = find_manifests(data)
     fields = dict(metadata.fields)
     labels = manifests.labels

@@ -17,7 +17,7 @@ from photo_pipeline.domain.values.texts.groups import FIELDS as FIELD_GROUPS
 from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.imaging.metadata.items import Item, as_field, join_keywords, one_line
 from photo_pipeline.imaging.metadata.panorama import GPANO, PROPERTIES, read_number, read_projection
-from photo_pipeline.runtime.text.legacy_encodings import guess_text
+from photo_pipeline.runtime.text.legacy_encodings import Decode, guess_text
 
 MAX_XMP_BYTES: Final = 4 << 20
 """Extended XMP may contain depth maps of megabytes; the fields are in the first kilobytes."""
@@ -261,7 +261,7 @@ class Packet(NamedTuple):
     is_damaged: bool
 
 
-def read_packet(data: bytes) -> Packet:
+def read_packet(data: bytes, decode: Decode = guess_text) -> Packet:
     """Read the XMP packet *data*.
 
     Document types and entities count as damage: XMP needs none, and they can expand without end.
@@ -279,16 +279,16 @@ def read_packet(data: bytes) -> Packet:
     parser.EntityDeclHandler = collector.refuse
     packet_bytes = _without_padding(data)[:MAX_XMP_BYTES]
     try:
-        parser.Parse(_as_utf8(packet_bytes), True)  # noqa: FBT003  # C function
+        parser.Parse(_as_utf8(packet_bytes, decode), True)  # noqa: FBT003  # C function
     except expat.ExpatError, _Refused, LookupError, ValueError:
         # expat raises LookupError for an unknown encoding, and ValueError for a multi-byte one.
         is_damaged = True
     return Packet(collector.values, is_damaged)
 
 
-def xmp_items(data: bytes) -> Iterator[Item]:
+def xmp_items(data: bytes, decode: Decode = guess_text) -> Iterator[Item]:
     """Yield the metadata in a packet, up to the first damage, which is an UNKNOWN item."""
-    packet = read_packet(data)
+    packet = read_packet(data, decode)
     if packet.is_damaged:
         yield Item(Group.UNKNOWN)
     yield from _read_only_items(packet)
@@ -370,12 +370,12 @@ def _without_padding(data: bytes) -> bytes:
     return data.strip(PADDING)
 
 
-def _as_utf8(data: bytes) -> bytes:
+def _as_utf8(data: bytes, decode: Decode) -> bytes:
     """Convert a packet to UTF-8, because some programs write an undeclared legacy encoding."""
     if b"\0" in data[:4] or b"encoding=" in data[:100]:  # UTF-16, or declared
         return data
-    # Guess each text alone, because the English of the markup would outweigh a short name.
-    return _NON_ASCII_TEXT.sub(lambda text: guess_text(text[0]).encode(), data, count=MAX_VALUES)
+    # Decode only the texts, because the English of the markup would outweigh a short name.
+    return _NON_ASCII_TEXT.sub(lambda text: decode(text[0]).encode(), data, count=MAX_VALUES)
 
 
 def _name(tag: str) -> tuple[str, str]:

@@ -98,7 +98,7 @@ def _ingredients(parameters: ResizeParameters) -> Mapping[str, str]:
 
 
 STAGE: Final = Stage(
-    version=17,
+    version=18,
     parameters=ResizeParameters,
     transform=resize,
     reads=_reads,

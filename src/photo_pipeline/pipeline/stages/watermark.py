@@ -334,7 +334,7 @@ def _ingredients(parameters: WatermarkParameters) -> dict[str, str]:
     changes the hash of these photos, so that reprocessing draws their watermarks again.
     """
     # Bump "original" if only copies of originals change: changed renditions are new inputs anyway.
-    ingredients = {"original": "2"} if ORIGINAL in _reads(parameters) else {}
+    ingredients = {"original": "3"} if ORIGINAL in _reads(parameters) else {}
     if parameters.owner_logo_data:  # Only the sandbox may decode it, and see if it is coloured.
         ingredients["owner_logo"] = "3"
     if _has_coloured_logo(parameters):

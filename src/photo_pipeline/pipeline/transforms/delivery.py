@@ -2,9 +2,11 @@
 
 import io
 from collections.abc import Mapping
-from typing import Final
+from typing import Final, cast
 
 from PIL import Image
+from PIL.ExifTags import Base
+from PIL.JpegImagePlugin import JpegImageFile
 
 from photo_pipeline.domain.presets.encoding import AUTO, MAX_QUALITY, Encoding
 from photo_pipeline.domain.presets.resize import ResizeParameters
@@ -14,13 +16,14 @@ from photo_pipeline.errors import UnreadableImageError
 from photo_pipeline.imaging.checks.fidelity import Made, Reference
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.checks.receipts import Expected, certified, receipts, with_receipts
-from photo_pipeline.imaging.containers.jpeg_copy import copy_picture
+from photo_pipeline.imaging.containers.jpeg_copy import allows_jfif, copy_picture
 from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.imaging.decode.opening import Opened, displayed_size, open_noted
 from photo_pipeline.imaging.decode.orientation import UPRIGHT, orientation
+from photo_pipeline.imaging.decode.resolution import print_resolution
 from photo_pipeline.imaging.decode.sniff import HEAD_BYTES, sniff
 from photo_pipeline.imaging.encode import encode
-from photo_pipeline.imaging.metadata.file_metadata import save_options
+from photo_pipeline.imaging.metadata.file_metadata import file_blocks, save_options
 from photo_pipeline.imaging.metadata.upload import UploadMetadata, fitted, read_upload
 
 COMPARED_SIDE: Final = 256  # in pixels; a small size lets a JPEG decode at 1/8 scale
@@ -31,7 +34,8 @@ def deliver(original: bytes, parameters: ResizeParameters) -> Picture:
     """Return the rendition with its receipt; raise the errors of ``resize``.
 
     A JPEG without an edit keeps its coded picture, its colour profile and its orientation. Any
-    other photo is encoded once: as PNG if it is a PNG or transparent, else as JPEG.
+    other photo is encoded once: as PNG if it is a PNG or transparent, else as JPEG. Wide colours
+    then become Display P3. Either way, the rendition has the print resolution of *original*.
     """
     upload = read_upload(original)
     if copy := _copy(original, upload, parameters):
@@ -40,7 +44,7 @@ def deliver(original: bytes, parameters: ResizeParameters) -> Picture:
     is_png = sniff(original[:HEAD_BYTES]) == "png"
     encoding = Encoding(format="png" if is_png else AUTO, quality=MAX_QUALITY, chroma="4:4:4")
     fields = _fields(upload, opened.image.size, parameters)
-    picture = encode(DELIVERY, opened.image, encoding, fields, opened.gamut)
+    picture = encode(DELIVERY, opened.image, encoding, fields, opened.gamut, dpi=_dpi(original))
     expected = _expected(picture.data, opened, upload, parameters)
     (picture,) = certified([picture], {DELIVERY: expected})
     return picture
@@ -73,13 +77,26 @@ def _copy(original: bytes, upload: UploadMetadata, parameters: ResizeParameters)
 
 
 def _metadata_carrier(original: bytes, fields: Mapping[str, str]) -> bytes:
-    """Return a JPEG of one pixel with *fields*, and the profile and orientation of *original*."""
-    header = reopened(original)  # it also has the profile that a camera only names in its EXIF
-    turn = orientation(header)
-    options = save_options("jpeg", fields, None if turn == UPRIGHT else turn)
+    """Return a JPEG of one pixel with *fields*, and with what says how to display *original*."""
+    # The header also has the profile that a camera only names in its EXIF.
+    header = cast("JpegImageFile", reopened(original))
+    options = {"icc_profile": header.info.get("icc_profile")}
+    display_tags: dict[int, int] = {}
+    if (turn := orientation(header)) != UPRIGHT:
+        display_tags[Base.Orientation] = turn
+    if dpi := _dpi(original):
+        if allows_jfif(header):
+            options["dpi"] = dpi, dpi
+        else:  # EXIF's default unit is the inch
+            display_tags |= {Base.XResolution: dpi, Base.YResolution: dpi}
+    options |= save_options("jpeg", fields, display_tags)
     out = io.BytesIO()
-    Image.new("L", (1, 1)).save(out, "JPEG", icc_profile=header.info.get("icc_profile"), **options)
+    Image.new("L", (1, 1)).save(out, "JPEG", **options)
     return out.getvalue()
+
+
+def _dpi(original: bytes) -> int | None:
+    return print_resolution(reopened(original), file_blocks(original, every_byte=False))
 
 
 def _receipt_of_copy(
@@ -101,11 +118,9 @@ def _looks_equal(copy: bytes, original: bytes) -> bool:
 
 
 def _open(original: bytes, parameters: ResizeParameters) -> Opened:
+    # ``parameters.wide_gamut`` is about the sizes for the web.
     return open_noted(
-        original,
-        edit=parameters.edit,
-        first_frame=parameters.first_frame,
-        wide_gamut=parameters.wide_gamut,
+        original, edit=parameters.edit, first_frame=parameters.first_frame, wide_gamut=True
     )
 
 

@@ -558,6 +558,43 @@ def test_an_undeclared_credit_is_read_and_published(write: Any, text: str, encod
     assert read_metadata(rendition.data).fields == {"copyright": text}
 
 
+def with_keywords(keywords: list[bytes], **options: Any) -> bytes:
+    return with_iptc(*(dataset(2, 25, keyword) for keyword in keywords), **options)
+
+
+def test_texts_of_exif_and_iptc_are_read_in_one_encoding() -> None:
+    keywords = ["Genève", "forêt", "été", "château"]
+    exif = Image.Exif()
+    exif[Base.Artist] = "Irène Carrière".encode("cp1252")
+    photo = with_keywords([keyword.encode("cp1252") for keyword in keywords], exif=exif)
+    expected = {"creator": "Irène Carrière", "keywords": "; ".join(keywords)}
+    assert read_metadata(photo).fields == expected
+
+
+def test_utf_8_is_read_beside_another_encoding() -> None:
+    cut = "Jörg Mü".encode()[:-1]
+    photo = with_keywords(["Ольга Смирнова".encode("cp1251"), "Genève".encode(), cut])
+    assert read_metadata(photo).fields == {"keywords": "Ольга Смирнова; Genève; Jörg M"}
+
+
+@pytest.mark.parametrize(
+    ("encoding", "keywords"),
+    [("cp932", ["東京の夜景", "海", "山田太郎"]), ("gb18030", ["北京的夜景", "海", "王小明"])],
+)
+def test_a_text_that_is_cut_within_a_character_spoils_no_other(
+    encoding: str, keywords: list[str]
+) -> None:
+    first, *others = (keyword.encode(encoding) for keyword in keywords)
+    photo = with_keywords([first[:-1], *others])
+    assert read_metadata(photo).fields["keywords"].split("; ")[1:] == keywords[1:]
+
+
+def test_binary_datasets_and_control_characters_do_not_spoil_the_guess() -> None:
+    preview = dataset(2, 202, bytes(range(256)))
+    photo = with_iptc(preview, dataset(2, 80, "Ольга Смирнова\0".encode("cp1251")))
+    assert read_metadata(photo).fields == {"creator": "Ольга Смирнова"}
+
+
 @pytest.mark.parametrize("field", ["make", "model", "lens_model"])
 @pytest.mark.parametrize("rest", ["7", "609900102632\0\0P"])
 def test_name_of_a_camera_or_lens_ends_at_its_first_nul(field: str, rest: str) -> None:

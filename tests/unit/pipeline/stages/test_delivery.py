@@ -7,6 +7,8 @@ from typing import Any
 
 import pytest
 from PIL import ExifTags, Image
+from PIL.PngImagePlugin import putchunk
+from PIL.TiffImagePlugin import IFDRational
 
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.presets.resize import ResizeParameters
@@ -15,6 +17,7 @@ from photo_pipeline.domain.values.pictures.edit import PhotoEdit
 from photo_pipeline.domain.values.stage import DELIVERY, ORIGINAL, Picture
 from photo_pipeline.errors import InvalidPresetError
 from photo_pipeline.imaging.containers.jpeg_segments import EOI
+from photo_pipeline.imaging.decode.colour import Gamut
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.pipeline.stages import load_all
 from photo_pipeline.pipeline.stages.resize import STAGE, check
@@ -109,7 +112,9 @@ def test_jpeg_keeps_its_pixels_and_nothing_private(kind: str) -> None:
 def test_jpeg_is_encoded_if_only_its_exif_gives_the_shape_of_its_pixels() -> None:
     fax = with_exif({ExifTags.Base.XResolution: 200, ExifTags.Base.YResolution: 100})
 
-    assert Image.open(io.BytesIO(deliver(fax).data)).size == (240, 320)
+    image = Image.open(io.BytesIO(deliver(fax).data))
+
+    assert (image.size, image.info["dpi"]) == ((240, 320), (200, 200))
 
 
 @pytest.mark.parametrize(
@@ -144,6 +149,92 @@ def test_cover_and_edit_apply() -> None:
     )
 
 
+RED_P3 = Image.new("RGB", (96, 64), (250, 20, 10))  # sRGB lacks this red
+
+
+@pytest.mark.parametrize(
+    ("format_", "edit"), [("TIFF", None), ("PNG", None), ("JPEG", PhotoEdit(rotate=90))]
+)
+def test_encoded_photo_keeps_its_wide_colours(format_: str, edit: PhotoEdit | None) -> None:
+    original = save(RED_P3, format_, icc_profile=Gamut.P3.profile)
+
+    image = Image.open(io.BytesIO(deliver(original, edit=edit).data))
+
+    assert image.info["icc_profile"] == Gamut.P3.profile
+    assert image.getpixel((9, 9)) == pytest.approx(RED_P3.getpixel((9, 9)), abs=3)
+
+
+def resolution_exif(resolution: float, unit: int = 2) -> Image.Exif:
+    exif = Image.Exif()
+    exif[ExifTags.Base.XResolution] = exif[ExifTags.Base.YResolution] = resolution
+    exif[ExifTags.Base.ResolutionUnit] = unit
+    return exif
+
+
+def without_jfif(jpeg: bytes) -> bytes:
+    return jpeg[:2] + jpeg[20:]
+
+
+AT_300_DPI: dict[str, Callable[[], bytes]] = {
+    "JFIF": lambda: save(PHOTO, "JPEG", dpi=(300, 300), exif=resolution_exif(72)),
+    "EXIF": lambda: without_jfif(save(PHOTO, "JPEG", exif=resolution_exif(300))),
+    "EXIF, and JFIF without a unit": lambda: save(PHOTO, "JPEG", exif=resolution_exif(300)),
+    "centimetres": lambda: save(PHOTO, "JPEG", exif=resolution_exif(118.11, unit=3)),
+    "grey": lambda: save(PHOTO.convert("L"), "JPEG", exif=resolution_exif(300)),
+    "PNG": lambda: save(PHOTO, "PNG", dpi=(300, 300)),
+    "TIFF": lambda: save(PHOTO, "TIFF", dpi=(300, 300)),
+    "oblong pixels": lambda: save(PHOTO, "TIFF", dpi=(150, 300)),
+    "WebP": lambda: save(PHOTO, "WEBP", exif=resolution_exif(300)),
+}
+
+
+@pytest.mark.parametrize("kind", AT_300_DPI)
+@pytest.mark.parametrize("edit", [None, PhotoEdit(rotate=90)], ids=["unedited", "rotated"])
+def test_print_resolution_is_kept(kind: str, edit: PhotoEdit | None) -> None:
+    image = Image.open(io.BytesIO(deliver(AT_300_DPI[kind](), edit=edit).data))
+
+    assert image.info["dpi"] == pytest.approx((300, 300), abs=0.01)
+    assert not image.getexif()
+
+
+@pytest.mark.parametrize("mode", ["RGB", "CMYK"])
+def test_jpeg_that_must_not_have_jfif_keeps_its_resolution_in_exif(mode: str) -> None:
+    original = save(PHOTO.convert(mode), "JPEG", keep_rgb=True, exif=resolution_exif(300))
+
+    image = Image.open(io.BytesIO(deliver(original).data))
+
+    assert "jfif" not in image.info
+    assert image.info["dpi"] == (300, 300)
+    assert image.tobytes() == Image.open(io.BytesIO(original)).tobytes()
+
+
+WITHOUT_RESOLUTION: dict[str, Callable[[], bytes]] = {
+    "EXIF without it": lambda: with_exif({}),
+    "no unit": lambda: save(PHOTO, "JPEG", exif=resolution_exif(300, unit=1)),
+    "zero": lambda: save(PHOTO, "JPEG", exif=resolution_exif(0)),
+    "not a number": lambda: save(PHOTO, "JPEG", exif=resolution_exif(IFDRational(0, 0))),
+    "too high": lambda: save(PHOTO, "TIFF", dpi=(100_000, 100_000)),
+    "TIFF": lambda: save(PHOTO, "TIFF"),
+}
+
+
+@pytest.mark.parametrize("kind", WITHOUT_RESOLUTION)
+@pytest.mark.parametrize("edit", [None, PhotoEdit(rotate=90)], ids=["unedited", "rotated"])
+def test_print_resolution_is_not_invented(kind: str, edit: PhotoEdit | None) -> None:
+    image = Image.open(io.BytesIO(deliver(WITHOUT_RESOLUTION[kind](), edit=edit).data))
+
+    assert image.info["jfif_unit"] == 0
+
+
+def test_check_finds_bytes_after_the_resolution_of_a_png() -> None:
+    original = save(PHOTO, "PNG")
+    chunk = io.BytesIO()
+    putchunk(chunk, b"pHYs", bytes(9) + SECRET)
+    stored = original[:33] + chunk.getvalue() + original[33:]
+
+    assert check({ORIGINAL: original}, {DELIVERY: stored}, parameters())[DELIVERY].leaks
+
+
 def test_check_finds_private_metadata_and_another_picture() -> None:
     original = with_exif({})
     other = save(PHOTO.transpose(Image.Transpose.FLIP_LEFT_RIGHT), "JPEG")
@@ -166,7 +257,7 @@ def test_exiftool_finds_only_the_kept_groups(tmp_path: Path, suffix: str) -> Non
     before, after = seen_in_each([original, delivered])
 
     assert any("GPSLatitude" in tag for tag in before)
-    structure = ("SourceFile", "ExifTool", "System", "File", "JFIF", "PNG", "Composite")
+    structure = ("SourceFile", "ExifTool", "System", "File", "JFIF", "PNG", "PNG-pHYs", "Composite")
     found = {tag for tag in after if tag.partition(":")[0] not in structure}
     assert found == {"IFD0:Copyright", "XMP-dc:Rights"}
 
