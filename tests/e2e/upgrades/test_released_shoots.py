@@ -38,6 +38,9 @@ async def test_shares_and_their_links_work_until_they_are_closed(
         page = await replace(anybody, secret=shoot[view]["token"]).json("/photos")
         assert find_changes(shoot[view]["list"], page, view) == []
         assert {item["id"] for item in page["items"]} == {stored.photos[n]["id"] for n in names}
+    _, next_guest = await back_end.share("mary", "Smith wedding", view="guest")
+    listed = {item["id"] for item in (await next_guest.json("/photos"))["items"]}
+    assert listed == {stored.photos[name]["id"] for name in shown["guest"]}
     watermarked = _hash_of(stored, "pick", "800-watermarked")
     assert await hash_or_status(anybody, shoot["guest_url"]) == watermarked
 
