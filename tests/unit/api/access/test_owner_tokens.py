@@ -45,6 +45,20 @@ async def test_token_restricts_an_api_without_keys(anybody: Caller, keyring: Key
     assert await token.status("/photos") == 401
 
 
+async def test_token_cannot_read_hide_or_delete_a_foreign_photo(
+    anybody: Caller, world: World
+) -> None:
+    photo = make_photo(owner="grace")
+    await world.photos.insert(photo)
+    token = await anybody.token("ada")
+    path = f"/photos/{photo.id}"
+
+    assert await token.status(path) == 404
+    assert await token.status(path, "PATCH", json={"private": True}) == 404
+    assert await token.status(path, "DELETE") == 404
+    assert (await anybody.json(path))["revision"] == photo.revision
+
+
 async def add_similar_photo(world: World, owner: str | None, sha256: str) -> str:
     """Return the id of a new photo. All these photos have the same perceptual hash."""
     photo = make_photo((DETECT,), owner=owner, sha256=sha256)
