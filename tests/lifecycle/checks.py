@@ -86,6 +86,8 @@ class Checks:
         listed = [each["url"] for each in document["renditions"]]
         if photo.private:
             assert not any("sig=" in url for url in listed), f"a key gets links to {photo}"
+        elif photo.rules.signed:  # it signs this URL too, but the model lacks that rendition
+            listed = [url for url in listed if "/delivery?" not in url]
         others = self._all_requests(photo)
         if not thoroughly:
             others = self._turns.sample(others, SAMPLED_REQUESTS)
