@@ -3,7 +3,7 @@
 Those releases stored the name of a term as it was sent, and erased only its usual spelling: they
 left ``key_word``. They also left the job's ``ambiguous_words``.
 
-A job loses its list of photos soon after it ends, so it is unknown which jobs had an erased photo.
+They dropped a job's list of photos soon after its end, so it is unknown which had an erased photo.
 But an erasure has removed their ``terms_hash``, so a job with a hash keeps its terms.
 """
 

@@ -13,6 +13,7 @@ from typing import Any, Final
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.rules.removal.erasure import has_personal_terms
 from photo_pipeline.domain.rules.runs.job import JobAction, JobState, StoredJob
 from photo_pipeline.domain.rules.runs.reprocessing import RerunPlan
 from photo_pipeline.domain.values.claims import JobRef
@@ -265,19 +266,25 @@ class MongoJobs:
         return await client.take_lease(self._state, role, process, for_s)
 
     async def drop_lists(self) -> int:
-        """Delete the lists of photos that no job needs any more; return how many."""
+        """Delete the lists of photos that no job and no erasure needs any more; return how many."""
         # A job with a ``reason`` has stopped early, and may still be resumed.
         resumable: client.Document = {"$or": [{"finished_at": None}, {"reason": {"$ne": None}}]}
+        erasable_job_ids = await self._with_personal_terms()
         with client.mongo_errors():
             resumable_job_ids = await self._jobs.distinct("_id", resumable)
             obsolete_lists = {
-                "job": {"$nin": resumable_job_ids},
+                "job": {"$nin": [*resumable_job_ids, *erasable_job_ids]},
                 "at": {"$lt": utc_now() - LIST_AGE},
             }
             list_ids = await self._lists.distinct("_id", obsolete_lists)
             for list_id in list_ids:
                 await self._lists.delete_one({"_id": list_id})
         return len(list_ids)
+
+    async def _with_personal_terms(self) -> list[int]:
+        """Return the ids of the jobs that a photo's erasure must still find through their lists."""
+        jobs = await client.find_all(self._jobs, {"owner_hash": None}, ["photos"])
+        return [job["_id"] for job in jobs if has_personal_terms(json.loads(job["photos"]))]
 
 
 def listing_any(photo_ids: Sequence[str]) -> client.Document:

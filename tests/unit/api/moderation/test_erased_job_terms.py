@@ -8,6 +8,7 @@ import pytest
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.migrations import job_terms
+from photo_pipeline.storage.mongo import jobs as mongo_jobs
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from support.api import api_over
@@ -59,6 +60,22 @@ async def test_job_has_the_standard_names_of_its_terms(key, sent, stored) -> Non
     job = await key.start_job("hide", sent)
 
     assert (await shown(key, job))["photos"] == stored
+
+
+async def test_erasure_finds_a_job_that_ended_long_ago(world, key, monkeypatch) -> None:
+    monkeypatch.setattr(mongo_jobs, "LIST_AGE", -mongo_jobs.LIST_AGE)
+    photo = make_photo(keywords=(NAME,))
+    await world.photos.insert(photo)
+    personal = await key.start_job("hide", {"keyword": NAME})
+    harmless = await key.start_job("hide", {"ids": [photo.id]})
+    for job in (personal, harmless):
+        await key.json(f"/jobs/{job['id']}", "POST", json={"state": "stopped"})
+    assert await world.jobs.drop_lists() == 1
+
+    await erase(key, photo)
+
+    assert (await shown(key, personal))["photos"] == {"keyword": "erased"}
+    assert await world.jobs.drop_lists() == 1
 
 
 @pytest.mark.parametrize("spelling", ["keyword", "key_word", "Key-Word[]", " keyword", "key.word"])

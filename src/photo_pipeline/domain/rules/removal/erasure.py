@@ -72,6 +72,10 @@ def is_harmless_term(name: str) -> bool:
     return find_word(name, _HARMLESS_TERMS) is not None
 
 
+def has_personal_terms(terms: Mapping[str, Any]) -> bool:
+    return erased_terms(terms) != terms
+
+
 def erased_terms(terms: Mapping[str, Any]) -> dict[str, Any]:
     """Return the search terms of a job without the values that may be personal data."""
     kept = {}
