@@ -9,7 +9,7 @@ from support.pictures import save
 from support.pipeline import FUSED
 from support.text_site import TextSite, all_stages_in_one_process, preset, text_site  # noqa: F401
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 FIRST, SECOND = (Image.new("RGB", (200, 100), colour) for colour in ("navy", "teal"))
 GIF = save(FIRST, "GIF", save_all=True, append_images=[SECOND])

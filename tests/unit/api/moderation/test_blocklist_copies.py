@@ -33,6 +33,8 @@ from support.api import Client
 from support.copies import CHANGES, QUARTER_TURNS, as_jpeg, hashed, notice, sample
 from support.pipeline import Tiny, World, make_photo, recorded, tiny_stage
 
+pytestmark = pytest.mark.slow_variants
+
 OK = {"unsafe": {"score": 0.1, "band": "ok"}, "detectors": {"unsafe": {"status": "run"}}}
 BLOCKED = (Verdict.BLOCKED, "known picture: spam", "spam")
 DOUBTFUL = (Verdict.REVIEW, "similar to known picture: spam", "spam")

@@ -16,7 +16,7 @@ from support.text_site import (  # noqa: F401
     text_site,
 )
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 VERDICTS = pytest.mark.parametrize("verdict", ["passed", "approved"])
 WORDS = "Free money"

@@ -31,6 +31,8 @@ from support.fakes.faults import FaultInjector, Meanwhile
 from support.pipeline import WAYS, Tiny, World, make_photo, outcome_event, tiny_stage
 from support.waiting import DEADLINE_S
 
+pytestmark = pytest.mark.slow_variants
+
 HASH = "9c3a5f1e07d2b648"
 
 

@@ -23,7 +23,7 @@ from support.text_site import (  # noqa: F401
     text_site,
 )
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 PHONE = "Call +49 151 2345678"
 URL = "www.pills.example"

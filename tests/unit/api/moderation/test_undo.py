@@ -12,7 +12,7 @@ from support.fakes.site import FakeSite, fake_site  # noqa: F401
 from support.pictures import save
 from support.recovery import record_recovery
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 UNDO = {"verdict": "undecided", "by": "bob"}
 

@@ -20,7 +20,7 @@ from support.pipeline import World, make_photo
 from support.polling import poll_quickly
 from support.waiting import DEADLINE_S, until
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 
 ID = "01a2a302-6464-7421-b22a-d1e45a821ebe"

@@ -9,7 +9,7 @@ import pytest
 from photo_pipeline.api.endpoints.pictures.zipping import readiness
 from support.shoots import FOLDER, NAMES, Shoot, shared_shoot  # noqa: F401
 
-pytestmark = pytest.mark.mongodb
+pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 
 EVERYTHING: dict[str, Any] = {"photos": {}, "all": True}
 WATERMARKED = {"photos": {"preset": "credited"}, "picture": "640-watermarked"}

@@ -39,6 +39,8 @@ from support.fakes.dead_letters import make_dead_letter
 from support.pictures import save
 from support.pipeline import FUSED, World, tiny_stage
 
+pytestmark = pytest.mark.slow_variants
+
 
 def _picture(*, red_corner: tuple[int, int] | None = None) -> bytes:
     picture = Image.new("RGB", (32, 32), "blue")

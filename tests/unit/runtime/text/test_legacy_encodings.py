@@ -1,11 +1,13 @@
 """Texts of unknown encoding."""
 
+import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from photo_pipeline.runtime.text.legacy_encodings import guess_text
 
 
+@pytest.mark.slow
 @settings(deadline=None)  # chardet loads its models during the first call that needs them
 @given(st.text())
 @example("GIF89a Müller")
