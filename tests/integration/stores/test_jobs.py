@@ -44,6 +44,7 @@ async def _add(
     ids: Sequence[str] = IDS,
     plan: RerunPlan | None = None,
     in_s: float | None = None,
+    terms: dict = PHOTOS,
 ) -> StoredJob:
     async def some() -> AsyncIterator[Sequence[str]]:
         yield ids[:4]
@@ -53,7 +54,7 @@ async def _add(
     job = StoredJob(
         id=0,
         action=JobAction.REPROCESS,
-        photos=PHOTOS,
+        photos=terms,
         total=0,
         created_at=now,
         begins_at=None if in_s is None else now + timedelta(seconds=in_s),
@@ -167,7 +168,7 @@ async def test_photo_lists_are_deleted_once_no_job_needs_them(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     jobs = MongoJobs(database)
-    running, stopped = [await _add(jobs) for _ in range(2)]
+    running, stopped = [await _add(jobs, terms={"status": "done"}) for _ in range(2)]
     assert await jobs.save(stopped.change_state(JobState.STOPPED, utc_now()))
     assert await jobs.drop_lists() == 0  # too young
     monkeypatch.setattr(mongo_jobs, "LIST_AGE", -mongo_jobs.LIST_AGE)
