@@ -279,12 +279,12 @@ async def _let_the_gate_hold_the_photo(site: Site, guest: Guest, fleet: Fleet) -
     await site.operator.json(path, "POST", 202, json={"preset": "gated"})
     assert (await guest.browser.json("/photos"))["items"] == []  # no worker can judge it yet
     assert await guest.pictures() == {403}
-    assert await guest.download() == 404
+    assert await guest.download() == 503
 
     await fleet.start("detect")
     judged = await site.operator.json(f"/status/{site.photo_id}?wait=45")
     assert (judged["status"], judged["moderation"]["verdict"]) == ("done", "review")
-    assert not await guest.has_photo()
+    assert not await guest.has_photo(refusal=503)
 
     await site.send("POST", "/review/{}", {"verdict": "approve"})
     assert await guest.has_photo()
