@@ -369,7 +369,8 @@ async def test_import_a_library(reader: Reader, tmp_path: Path) -> None:
     year = "Takeout/Google Photos/Photos from 2019"
     trashed = "Takeout/Google Photos/Bin/IMG_7.jpg"
     photos = (f"{year}/IMG_1.jpg", f"{year}/IMG_1-edited.jpg", trashed)
-    write_files(tmp_path, dict.fromkeys(photos, CAT.read_bytes()))
+    unknown_file = CAT.read_bytes() + b"\0"  # another guide has rejected the sample on this site
+    write_files(tmp_path, dict.fromkeys(photos, unknown_file))
     sidecars = {
         f"{photos[0]}.json": takeout_json("A cat"),
         f"{trashed}.json": takeout_json(trashed=True),
