@@ -10,7 +10,7 @@ from bson import json_util
 
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
-from photo_pipeline.domain.views.summary import Listed, summary
+from photo_pipeline.domain.views.summary import summary
 from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.runtime.urls.signed_urls import Signer
 from photo_pipeline.storage.mongo.client import Database
@@ -43,8 +43,9 @@ async def test_summaries_follow_every_change(release, database: Database) -> Non
         selection = Selection(statuses=tuple(PhotoStatus), by_taken=by_taken)
         whole = await photos.page(selection, 100)
         assert len(whole) == len(stored["photos"])
-        expected = [Listed(each.sort_key, summary(each, URL)) for each in whole]
-        assert await photos.summaries(selection, 100, URL) == expected
+        expected = [(each.sort_key, summary(each, URL)) for each in whole]
+        listed = await photos.summaries(selection, 100, URL)
+        assert [(each.sort_key, each.item) for each in listed] == expected
 
 
 async def test_kept_summaries_are_signed_again_and_skip_unreadable_documents(

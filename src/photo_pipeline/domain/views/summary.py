@@ -98,7 +98,7 @@ class Listed(NamedTuple):
 
     sort_key: str
     item: PhotoSummary | VisitorPhoto
-    name_key: str = ""  # only in the views for visitors and guests, and if guests see the name
+    name_key: str = ""  # empty unless the query has read it, and guests see the name
 
 
 def without_reserved(item: PhotoSummary | VisitorPhoto) -> PhotoSummary | VisitorPhoto:
