@@ -51,7 +51,7 @@ jobs:
       fail-fast: false
       matrix:
         runner: ${{ fromJSON(inputs.runners || '["ubuntu-24.04", "ubuntu-24.04-arm"]') }}
-        # These run all system tests, of which .ci/run has only those in .ci/gate.
+        # These run all system tests. .ci/run has only those that .ci/gate lists.
         target: >-
           ${{ fromJSON(inputs.long && '[
           "test-long PART=partitions",
