@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, time, timedelta
-from typing import ClassVar, Self
+from typing import ClassVar, Self, override
 
 from photo_pipeline import clock
 
@@ -38,6 +38,7 @@ class PhotoPipelineError(Exception):
     retryable: ClassVar[bool] = False
     http_status: ClassVar[int] = 500
 
+    @override
     def __init_subclass__(
         cls, *, code: str | None = None, http_status: int | None = None, own_code: bool = True
     ) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Sequence
+from itertools import batched
 from pathlib import Path
 from typing import Final
 
@@ -74,8 +75,7 @@ async def _is_erased(history: Sequence[RecoveryRecord], bucket: Blobs, *, with_o
 
 async def _copy_missing(source: Path, folders: Sequence[Path], bucket: Blobs) -> None:
     files = [path for folder in folders for path in folder.rglob("*") if path.is_file()]
-    for start in range(0, len(files), CONCURRENT_COPIES):
-        batch = files[start : start + CONCURRENT_COPIES]
+    for batch in batched(files, CONCURRENT_COPIES):
         await asyncio.gather(*(_copy_if_missing(source, path, bucket) for path in batch))
 
 

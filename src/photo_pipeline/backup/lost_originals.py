@@ -11,8 +11,9 @@ from collections.abc import Collection, Mapping, Sequence
 from contextlib import aclosing
 from dataclasses import dataclass, field
 from enum import StrEnum
+from itertools import batched
 from pathlib import Path
-from typing import TYPE_CHECKING, Final, NamedTuple, cast
+from typing import TYPE_CHECKING, Final, NamedTuple, cast, override
 
 from photo_pipeline.backup.programs import PROGRESS_INTERVAL_S, show
 from photo_pipeline.domain.values.status import PhotoStatus
@@ -51,6 +52,7 @@ class LostOriginal(NamedTuple):
     fault: OriginalFault
     is_deleted: bool  # its photo is in the trash, or preserved
 
+    @override
     def __str__(self) -> str:
         return f"{self.file.photo_id}: {self.file.key} is {self.fault}"
 
@@ -90,8 +92,8 @@ class OriginalsCheck:
                     self.intact.add(version)
                 else:
                     to_read.append((file, version))
-            for start in range(0, len(to_read), CONCURRENT_READS):
-                faults |= await self._read_all(to_read[start : start + CONCURRENT_READS], blobs)
+            for batch in batched(to_read, CONCURRENT_READS):
+                faults |= await self._read_all(batch, blobs)
         return await self._still_needed(faults)
 
     def _version(self, file: RecordedOriginal, folder: Path | None) -> str | None:
@@ -152,8 +154,8 @@ class OriginalsCheck:
         files = {file.photo_id: file for file in faults}
         photo_ids = list(files)
         lost = []
-        for start in range(0, len(photo_ids), PAGE):
-            for photo in await photos.get_all(photo_ids[start : start + PAGE]):
+        for batch in batched(photo_ids, PAGE):
+            for photo in await photos.get_all(batch):
                 file = files[photo.id]
                 if photo.original == file.key and with_files(photo):
                     is_deleted = photo.status is PhotoStatus.DELETED

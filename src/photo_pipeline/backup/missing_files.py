@@ -7,6 +7,7 @@ import socket
 from collections.abc import AsyncIterable, AsyncIterator, Collection, Iterable, Sequence
 from contextlib import aclosing
 from dataclasses import dataclass
+from itertools import batched
 from pathlib import Path
 from typing import Final
 
@@ -161,8 +162,7 @@ class Refill:
         async with aclosing(download(self.repository, snapshot, files, self.folder)) as batches:
             async for staging in batches:
                 keys = keys_in(staging)
-                for start in range(0, len(keys), CONCURRENT_COPIES):
-                    some_keys = keys[start : start + CONCURRENT_COPIES]
+                for some_keys in batched(keys, CONCURRENT_COPIES):
                     await finish_all(self._put_back(FileBlobs(staging), key) for key in some_keys)
 
     async def _put_back(self, source: Blobs, key: str) -> None:

@@ -1,6 +1,7 @@
 """Ask the database what it knows about the files of the storage."""
 
 from collections.abc import AsyncIterator, Collection
+from itertools import batched
 
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.removal.trash import undeleted
@@ -32,8 +33,8 @@ async def hashes_of_originals(keys: Collection[str], photos: Photos) -> dict[str
 
 async def _photos_of(keys: Collection[str], photos: Photos) -> AsyncIterator[Photo]:
     photo_ids = sorted(set(map(_photo_id_in, keys)))
-    for start in range(0, len(photo_ids), PAGE):
-        for photo in await photos.get_all(photo_ids[start : start + PAGE]):
+    for batch in batched(photo_ids, PAGE):
+        for photo in await photos.get_all(batch):
             yield photo
 
 

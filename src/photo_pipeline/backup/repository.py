@@ -17,7 +17,7 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from itertools import takewhile
 from pathlib import Path
-from typing import IO, Any, Final
+from typing import IO, Any, Final, override
 
 from pydantic import BaseModel, TypeAdapter
 
@@ -115,6 +115,7 @@ class BackupSnapshot(BaseModel, frozen=True):
         """Whether the site's photos were in a bucket. Its copy is named by the storage id."""
         return not self.has_photos or any(path.name == self.storage_id for path in self.paths)
 
+    @override
     def __str__(self) -> str:
         return f"{self.short_id} from {self.time.astimezone(UTC):%F %T} UTC"
 

@@ -6,7 +6,7 @@ import shlex
 import sys
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager
-from dataclasses import replace
+from copy import replace
 from pathlib import Path
 from typing import Final
 
@@ -175,7 +175,7 @@ async def _with_embedded_servers(
         try:
             yield replace(
                 settings,
-                broker=settings.broker.model_copy(update={"amqp_url": servers.amqp_url}),
+                broker=replace(settings.broker, amqp_url=servers.amqp_url),
                 store=settings.store.model_copy(update=urls),
             )
         finally:

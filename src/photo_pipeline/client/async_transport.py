@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, nullcontext
+from typing import override
 
 import aiohttp
 
@@ -26,27 +27,33 @@ class AsyncTransport(Transport):
         self._pool: aiohttp.ClientSession | None = None
         self._open_count = 0
 
+    @override
     def open(self) -> None:
         """Start pooling connections. Calls may be nested, and each needs its own ``close``."""
         self._pool = self._pool or self._new_session()
         self._open_count += 1
 
+    @override
     async def close(self) -> None:
         self._open_count -= 1
         if self._pool and not self._open_count:
             pool, self._pool = self._pool, None
             await pool.close()
 
+    @override
     def time_limit(self, limit_s: float | None) -> AbstractAsyncContextManager[object]:
         return asyncio.timeout(limit_s)
 
+    @override
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
+    @override
     async def run_file_io[T](self, function: Callable[..., T], *arguments: object) -> T:
         return await asyncio.to_thread(function, *arguments)
 
     @asynccontextmanager
+    @override
     async def _send(
         self, request: ServiceRequest, limit_s: float | None
     ) -> AsyncIterator[ServiceResponse]:

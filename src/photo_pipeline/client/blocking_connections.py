@@ -13,7 +13,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
-from typing import Any, Final
+from typing import Any, Final, override
 
 import urllib3
 from urllib3.connection import HTTPConnection, HTTPSConnection
@@ -58,13 +58,16 @@ class _DeadlineReader(io.RawIOBase):
         self._socket = sock
         self._stream = stream  # keeps the socket open, even if its connection closes first
 
+    @override
     def readable(self) -> bool:
         return True
 
+    @override
     def readinto(self, buffer: Any, /) -> int | None:
         self._socket.settimeout(_socket_timeout_s(_max_silence_s.get()))
         return self._stream.readinto(buffer)
 
+    @override
     def close(self) -> None:
         self._stream.close()
         super().close()
@@ -81,15 +84,18 @@ class _DeadlineConnection(HTTPConnection):
     _responded_at = -math.inf
 
     @property
+    @override
     def is_connected(self) -> bool:
         """Whether the pool may use this connection again."""
         idle_s = time.monotonic() - self._responded_at
         return idle_s < MAX_IDLE_S and super().is_connected
 
+    @override
     def connect(self) -> None:
         self.timeout = _socket_timeout_s(CONNECT_S)
         super().connect()
 
+    @override
     def send(self, data: Any) -> None:
         if self.sock is None:
             self.connect()
@@ -101,6 +107,8 @@ class _DeadlineConnection(HTTPConnection):
             # still read the response.
             raise BrokenPipeError from error
 
+    @override
+    @override
     def getresponse(self) -> urllib3.HTTPResponse:  # type: ignore[override]  # as in urllib3
         response = super().getresponse()
         self._responded_at = time.monotonic()

@@ -7,7 +7,7 @@ import time
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import dataclass
-from typing import Final, cast
+from typing import Final, cast, override
 
 import urllib3
 from aiohttp import FormData, MultipartWriter, hdrs
@@ -45,28 +45,34 @@ class BlockingTransport(Transport):
         # By process id, because a forked worker must not use the connections of its parent.
         self._pools: dict[int, urllib3.PoolManager] = {}
 
+    @override
     def open(self) -> None:
         """Do nothing, because the first request of each process creates its pool."""
 
+    @override
     async def close(self) -> None:
         if pool := self._pools.pop(os.getpid(), None):
             for host in pool.pools.keys():  # noqa: SIM118  # it refuses direct iteration
                 pool.pools[host].close()  # `clear` would leave that to the garbage collector
 
     @asynccontextmanager
+    @override
     async def time_limit(self, limit_s: float | None) -> AsyncIterator[None]:
         with limited_time(limit_s):
             yield
 
+    @override
     async def sleep(self, seconds: float) -> None:
         time.sleep(max(0, min(seconds, time_left_s())))  # noqa: ASYNC251  # there is no event loop
         if time_left_s() <= 0:
             raise TimeoutError
 
+    @override
     async def run_file_io[T](self, function: Callable[..., T], *arguments: object) -> T:
         return function(*arguments)
 
     @asynccontextmanager
+    @override
     async def _send(
         self, request: ServiceRequest, limit_s: float | None
     ) -> AsyncIterator[ServiceResponse]:

@@ -5,7 +5,7 @@ import os
 from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 from http.client import responses
-from typing import Any, Final
+from typing import Any, Final, override
 from urllib.parse import parse_qsl
 
 import aiohttp
@@ -41,6 +41,7 @@ class UnreachableError(RetryableError):
 class InvalidUrlError(UnreachableError):
     """The URL cannot lead to a service."""
 
+    @override
     def message_for(self, url: str) -> str:
         """Return the message without the advice to start the service."""
         return f"cannot reach {url}: {self.message}; check --url or PHOTO_URL"
@@ -74,6 +75,7 @@ class RefusedError(PermanentError):
         super().__init__(message)
         self.problem_code = problem_code
 
+    @override
     def __reduce__(self) -> tuple[Any, ...]:
         """Support pickle, which would otherwise call the class with only the message."""
         return type(self), (self.problem_code, str(self)), vars(self)
@@ -89,6 +91,7 @@ class BusyError(RefusedError):
         super().__init__(problem_code, message)
         self.retry_after_s = retry_after_s
 
+    @override
     def __reduce__(self) -> tuple[Any, ...]:
         """Support pickle, like RefusedError."""
         return type(self), (self.problem_code, str(self), self.retry_after_s), vars(self)

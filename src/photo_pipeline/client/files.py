@@ -13,7 +13,7 @@ from contextlib import AbstractContextManager, asynccontextmanager, closing, nul
 from copy import deepcopy
 from functools import partial
 from pathlib import Path
-from typing import IO, Any, Final, Protocol, Self
+from typing import IO, Any, Final, Protocol, Self, override
 
 from aiohttp.payload import IOBasePayload
 
@@ -65,6 +65,7 @@ class FilePart(IOBasePayload):
             left_bytes -= len(chunk)
             yield chunk
 
+    @override
     async def close(self) -> None:
         pass
 

@@ -103,7 +103,7 @@ class Deletion(TolerantModel, frozen=True):
     restorable_until: datetime | None = None
 
 
-class Decided(StatusDocument):
+class Decided(StatusDocument, frozen=True):
     """The status document after a decision. ``job`` is the id of the job that rejects its copies.
 
     ``ignored`` lists the fields that had no effect, each with ``field`` and ``reason``.
@@ -113,7 +113,7 @@ class Decided(StatusDocument):
     ignored: tuple[dict[str, str], ...] = ()
 
 
-class ReportedPhoto(StatusDocument):
+class ReportedPhoto(StatusDocument, frozen=True):
     """The status document after a report. ``ignored`` is as in ``Decided``."""
 
     ignored: tuple[dict[str, str], ...] = ()

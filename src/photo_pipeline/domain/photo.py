@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping
 from datetime import UTC, datetime
 from enum import Enum, StrEnum, auto
 from hashlib import sha256
-from typing import Any, Final, Self
+from typing import Annotated, Any, Final, Self
 from uuid import UUID, uuid7
 
 from pydantic import BaseModel, ConfigDict, Field
@@ -50,6 +50,7 @@ from photo_pipeline.domain.values.texts.camera import Camera
 from photo_pipeline.domain.values.texts.fields import TAKEN_AT, TextLayers, Texts, embedded_layer
 from photo_pipeline.domain.values.trace_context import Trace
 from photo_pipeline.errors import PhotoDeletedError
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 
 RESIZE: Final = "resize"
 DETECT: Final = "detect"
@@ -87,11 +88,11 @@ def utc_now() -> datetime:
     return now.replace(microsecond=now.microsecond // 1000 * 1000)
 
 
-class _Facts(BaseModel):
-    model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True)
+class _Facts(BaseModel, frozen=True):
+    model_config = ConfigDict(extra="ignore", populate_by_name=True)
 
 
-class StageError(_Facts):
+class StageError(_Facts, frozen=True):
     """Why an attempt failed."""
 
     code: str = Field(description="A stable failure code.")
@@ -99,20 +100,20 @@ class StageError(_Facts):
     retryable: bool = Field(description="Whether another attempt may succeed.")
 
 
-class PhotoError(_Facts):
+class PhotoError(_Facts, frozen=True):
     """Why the photo failed."""
 
     code: str = Field(description="A stable failure code.")
     message: str = Field(description="An explanation for people.")
-    stage: str | None = Field(None, description="The stage that failed.")
+    stage: str | None = Field(default=None, description="The stage that failed.")
     fingerprint: str | None = Field(
-        None,
-        exclude_if=lambda fingerprint: fingerprint is None,
+        default=None,
+        exclude_if=is_none,
         description="The fingerprint of the dead letter. Failures with the same cause share it.",
     )
 
 
-class Rendition(_Facts):
+class Rendition(_Facts, frozen=True):
     """A stored rendition. Width and height are in displayed pixels, and ``key`` names its blob."""
 
     name: str
@@ -126,10 +127,10 @@ class Rendition(_Facts):
     key: str
     moving: bool = False
     receipt: Receipt | None = None  # stored renditions may lack this and `moving`
-    edits: tuple[Edit, ...] = Field((), exclude_if=lambda edits: not edits)
-    credentials: Credentials | None = Field(None, exclude_if=lambda signed: signed is None)
-    in_srcset: bool = Field(default=False, exclude_if=lambda shown: not shown)
-    crc32: int | None = Field(None, exclude_if=lambda crc: crc is None)
+    edits: tuple[Edit, ...] = Field(default=(), exclude_if=is_empty)
+    credentials: Credentials | None = Field(default=None, exclude_if=is_none)
+    in_srcset: bool = Field(default=False, exclude_if=is_empty)
+    crc32: int | None = Field(default=None, exclude_if=is_none)
     """The checksum that a ZIP file needs. Only the rendition of ``resize.delivery`` has it."""
 
     @property
@@ -153,7 +154,7 @@ class Rendition(_Facts):
         return files
 
 
-class StageSlot(_Facts):
+class StageSlot(_Facts, frozen=True):
     """Status and results of one stage of a photo.
 
     ``recipe``, ``renditions`` and ``facts`` of an earlier run stay until this run replaces them.
@@ -171,12 +172,12 @@ class StageSlot(_Facts):
     renditions: tuple[Rendition, ...] = ()
     facts: Mapping[str, Any] = Field(default_factory=dict)
     # The photo's ``picture_texts_version`` when the stage read it.
-    picture_texts_version: int = Field(0, exclude_if=lambda version: not version)
+    picture_texts_version: int = Field(default=0, exclude_if=is_empty)
     # The keys of files that an edit has made obsolete. The worker deletes them.
-    discarded: tuple[str, ...] = Field((), exclude_if=lambda keys: not keys)
+    discarded: tuple[str, ...] = Field(default=(), exclude_if=is_empty)
 
 
-class Position(_Facts):
+class Position(_Facts, frozen=True):
     """A photo's current stage (waiting, running or failed), stored for queries.
 
     The status is DONE only between the end of the last stage and the outcome.
@@ -187,7 +188,7 @@ class Position(_Facts):
     since: datetime
 
 
-class Report(_Facts):
+class Report(_Facts, frozen=True):
     """What a timeline entry says about a report or an appeal, besides its reason."""
 
     kind: ReportKind = ReportKind.REPORT
@@ -195,18 +196,14 @@ class Report(_Facts):
     hold: bool = False
 
 
-def _is_none(value: object) -> bool:
-    return value is None
-
-
-class Replaced(_Facts):
+class Replaced(_Facts, frozen=True):
     """What a moderator's decision has replaced, and its undo brings back."""
 
     moderation: Moderation
     blocklist_label: str | None = None  # of the entry that a rejection of this photo had added
 
 
-class TimelineEntry(_Facts):
+class TimelineEntry(_Facts, frozen=True):
     """One change of a photo. The n-th entry (from 1) belongs to revision n."""
 
     at: datetime
@@ -216,17 +213,21 @@ class TimelineEntry(_Facts):
     worker: str | None = None
     error: StageError | None = None
     by: str | None = None  # the name of a key or a person
-    key_id: str | None = Field(None, exclude_if=_is_none)
-    by_owner: bool | None = Field(None, exclude_if=_is_none)
-    job: int | None = Field(None, exclude_if=_is_none)
+    key_id: str | None = Field(default=None, exclude_if=is_none)
+    by_owner: bool | None = Field(default=None, exclude_if=is_none)
+    job: int | None = Field(default=None, exclude_if=is_none)
     reason: str | None = None  # the reason for a decision or a report
-    statement: str | None = Field(None, exclude_if=_is_none)  # of a decision, for the owner
-    report: Report | None = Field(None, exclude_if=_is_none)
-    closed_reports: int | None = Field(None, exclude_if=_is_none)  # how many a decision has closed
-    replaced: Replaced | None = Field(None, exclude_if=_is_none)  # stored decisions may lack it
-    is_undo: bool = Field(default=False, exclude_if=lambda is_undo: not is_undo)
+    statement: str | None = Field(default=None, exclude_if=is_none)  # of a decision, for the owner
+    report: Report | None = Field(default=None, exclude_if=is_none)
+    closed_reports: int | None = Field(
+        default=None, exclude_if=is_none
+    )  # how many a decision has closed
+    replaced: Replaced | None = Field(
+        default=None, exclude_if=is_none
+    )  # stored decisions may lack it
+    is_undo: bool = Field(default=False, exclude_if=is_empty)
     """The entry is no new decision: it undoes the latest one, and restores one of this type."""
-    published_as: EventType | None = Field(None, exclude_if=_is_none)  # one of EDIT_EVENTS
+    published_as: EventType | None = Field(default=None, exclude_if=is_none)  # one of EDIT_EVENTS
 
     @property
     def fills_outbox(self) -> bool:
@@ -234,7 +235,7 @@ class TimelineEntry(_Facts):
         return self.type in OUTBOX_EVENTS or self.published_as is not None
 
 
-class Preservation(_Facts):
+class Preservation(_Facts, frozen=True):
     """A moderator's latest order to keep a photo's original, or to stop keeping it."""
 
     until: datetime | None
@@ -270,16 +271,18 @@ CLOSED: Final = datetime.fromtimestamp(0, UTC)
 """The stored ``Trash.until`` that makes a photo RETAINED at once; see ``Photo.removal``."""
 
 
-class Trash(_Facts):
+class Trash(_Facts, frozen=True):
     """What a deletion has removed from a status document, and until when it can be restored."""
 
     until: datetime
     by_owner: bool = False  # deleted with the owner's token, which may therefore restore it
     fields: Mapping[str, Any] = Field(default_factory=dict)  # empty once the trash is being emptied
-    erasure: ErasureScope | None = Field(None, exclude_if=_is_none)  # waits for a preservation
+    erasure: ErasureScope | None = Field(
+        default=None, exclude_if=is_none
+    )  # waits for a preservation
 
 
-class Erasure(_Facts):
+class Erasure(_Facts, frozen=True):
     """The state of a photo's erasure."""
 
     job: int  # the id of the job that erases the photo
@@ -290,7 +293,7 @@ class Erasure(_Facts):
     error: str | None = None  # what could not be erased
 
 
-class OriginalFile(_Facts):
+class OriginalFile(_Facts, frozen=True):
     """An uploaded file. ``original`` is the key of its blob."""
 
     filename: str
@@ -310,13 +313,13 @@ class OriginalFile(_Facts):
         return "/".join(parts[3:-1])
 
 
-class FormerOriginal(OriginalFile):
+class FormerOriginal(OriginalFile, frozen=True):
     """A replaced original that is still in the photo storage."""
 
     awaits_archive: bool
 
 
-class Candidate(OriginalFile):
+class Candidate(OriginalFile, frozen=True):
     """A file that is to replace a photo's original, with the results of its run so far."""
 
     preset: Preset
@@ -324,61 +327,63 @@ class Candidate(OriginalFile):
     stages: Mapping[str, StageSlot] = Field(default_factory=dict)
     fixed_texts: Texts = Field(default_factory=dict)  # by the token that has sent the file
     keep_texts: bool = Field(default=True, exclude_if=lambda keeps: keeps)
-    uncovers: bool = Field(default=False, exclude_if=lambda uncovers: not uncovers)
+    uncovers: bool = Field(default=False, exclude_if=is_empty)
     """The file ends a cover, so it needs a review."""
     embedded: Texts | None = None
     vector: bytes | None = None
     earlier_error: PhotoError | None = None  # why the photo had failed before
 
 
-class Replacement(_Facts):
+class Replacement(_Facts, frozen=True):
     """The latest request to replace a photo's original."""
 
     status: ReplacementStatus = Field(description="What has become of the new file.")
     at: datetime = Field(description="When the file was sent.")
-    error: PhotoError | None = Field(None, description="Why the photo has kept its old file.")
+    error: PhotoError | None = Field(
+        default=None, description="Why the photo has kept its old file."
+    )
     inherited_texts: tuple[str, ...] | None = Field(
-        None,
-        exclude_if=lambda paths: paths is None,
+        default=None,
+        exclude_if=is_none,
         description="The fields that have kept a text of an earlier file, such as `creator` or "
         "`details.people`. Missing unless the status is `done`.",
     )
-    run: SkipJsonSchema[int | None] = Field(None, exclude=True)
+    run: SkipJsonSchema[int | None] = Field(default=None, exclude=True)
 
 
-class Photo(OriginalFile):
+class Photo(OriginalFile, frozen=True):
     """The status document of a photo."""
 
     # Identity and history
-    id: str = Field(alias="_id")
-    listed_as: str | None = Field(None, exclude_if=lambda key: key is None)
+    id: Annotated[str, Field(alias="_id")]
+    listed_as: str | None = Field(default=None, exclude_if=is_none)
     """Replaces ``id`` as the sort key if an upload URL has issued the id before the upload."""
     revision: int = 1
     created_at: datetime
     updated_at: datetime
     timeline: tuple[TimelineEntry, ...]
-    recovered_at_revision: int | None = Field(None, exclude_if=lambda revision: revision is None)
+    recovered_at_revision: int | None = Field(default=None, exclude_if=is_none)
     """Changes that a database backup lacks may have had the revisions after this one."""
 
     # The upload and its owner
     folder: str | None = None
-    batch: str | None = Field(None, exclude_if=lambda batch: batch is None)
+    batch: str | None = Field(default=None, exclude_if=is_none)
     uploaded_by: str | None = None  # the name of a key or a person; None without access control
-    owner: str | None = Field(None, exclude_if=lambda owner: owner is None)
+    owner: str | None = Field(default=None, exclude_if=is_none)
     """A deleted photo keeps its owner, for the deletion event and for erasure."""
-    user_changes: int = Field(0, exclude_if=lambda count: not count)  # made with the owner's token
-    user_runs: int = Field(0, exclude_if=lambda count: not count)  # started with the owner's token
+    user_changes: int = Field(default=0, exclude_if=is_empty)  # made with the owner's token
+    user_runs: int = Field(default=0, exclude_if=is_empty)  # started with the owner's token
 
     # Processing
     status: PhotoStatus = PhotoStatus.QUEUED
-    background: bool = Field(default=False, exclude_if=lambda waits: not waits)
+    background: bool = Field(default=False, exclude_if=is_empty)
     """A background upload waits until the queues are idle. It has no position or message yet."""
-    deferred: bool = Field(default=False, exclude_if=lambda deferred: not deferred)
+    deferred: bool = Field(default=False, exclude_if=is_empty)
     """The API made this a background upload, because its owner had many unfinished photos. The
     field has no meaning without ``background``, and may outlast it."""
     run: int = 1
     preset: Preset
-    preset_requested_at: datetime | None = Field(None, exclude_if=_is_none)
+    preset_requested_at: datetime | None = Field(default=None, exclude_if=is_none)
     """The time of the latest request that has chosen a preset, or of another run that has added a
     restriction. For a job, it is the time of its creation."""
     pipeline: tuple[str, ...]
@@ -392,9 +397,9 @@ class Photo(OriginalFile):
     owed_since: datetime | None = None  # the store sets this while a message or deletion is pending
 
     # Edits of the picture
-    edit: PhotoEdit | None = Field(None, exclude_if=lambda edit: edit is None)
+    edit: PhotoEdit | None = Field(default=None, exclude_if=is_none)
     """``width``, ``height`` and ``focal_point`` refer to the edited picture."""
-    last_edit: LastEdit | None = Field(None, exclude_if=lambda edit: edit is None)
+    last_edit: LastEdit | None = Field(default=None, exclude_if=is_none)
     focal_point: tuple[float, float] | None = None
 
     # Texts, as clients see them. All but `metadata` are derived from `layers`.
@@ -416,61 +421,61 @@ class Photo(OriginalFile):
     # The sources of the texts
     embedded: Texts | None = None  # the texts in the file; None until it is read
     text_layers: TextLayers | None = None
-    texts: Texts = Field(default_factory=dict, exclude_if=lambda texts: not texts)
+    texts: Texts = Field(default_factory=dict, exclude_if=is_empty)
     """A copy of some texts. It is part of the recipe hash, and a stale copy counts as an edit."""
-    texts_version: int = Field(0, exclude_if=lambda version: not version)
+    texts_version: int = Field(default=0, exclude_if=is_empty)
     """Counts the changes of texts, so that no verdict is recorded for former texts."""
-    picture_texts_version: int = Field(0, exclude_if=lambda version: not version)
+    picture_texts_version: int = Field(default=0, exclude_if=is_empty)
     """Counts the changes of texts that the pictures contain; see ``has_outdated_pictures``."""
 
     # Replacing the original
-    candidate: Candidate | None = Field(None, exclude_if=lambda file: file is None)
-    replacement: Replacement | None = Field(None, exclude_if=lambda request: request is None)
-    replaced_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
-    file_since: int | None = Field(None, exclude_if=_is_none)
+    candidate: Candidate | None = Field(default=None, exclude_if=is_none)
+    replacement: Replacement | None = Field(default=None, exclude_if=is_none)
+    replaced_at: datetime | None = Field(default=None, exclude_if=is_none)
+    file_since: int | None = Field(default=None, exclude_if=is_none)
     """The first revision that had this SHA-256. Stored replacements may not have set it."""
-    texts_dropped_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    texts_dropped_at: datetime | None = Field(default=None, exclude_if=is_none)
     """The time of the latest replacement that has inherited nothing, at the client's request."""
-    former_originals: tuple[FormerOriginal, ...] = Field((), exclude_if=lambda files: not files)
+    former_originals: tuple[FormerOriginal, ...] = Field(default=(), exclude_if=is_empty)
 
     # Hiding and other takedowns
-    private: bool = Field(default=False, exclude_if=lambda private: not private)
-    private_by_owner: bool = Field(default=False, exclude_if=lambda by_owner: not by_owner)
+    private: bool = Field(default=False, exclude_if=is_empty)
+    private_by_owner: bool = Field(default=False, exclude_if=is_empty)
     """Only an end user has hidden the photo, so the owner's token may publish it again."""
-    hidden_by: Claims | None = Field(None, exclude_if=_is_none)
+    hidden_by: Claims | None = Field(default=None, exclude_if=is_none)
     """Read this with ``hiding_claims``, because the stored value may be missing or outdated."""
-    claims_version: int = Field(0, exclude_if=lambda version: not version)
+    claims_version: int = Field(default=0, exclude_if=is_empty)
     """Counts the changes of claims that have no revision, so that concurrent changes conflict."""
-    taken_down_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    taken_down_at: datetime | None = Field(default=None, exclude_if=is_none)
     """The time of the latest change with ``PurgeCause.TAKEDOWN``."""
-    was_moved: bool = Field(default=False, exclude_if=lambda moved: not moved)
+    was_moved: bool = Field(default=False, exclude_if=is_empty)
     """The photo has left the folder of its upload. Stored photos may lack this."""
-    was_restricted: bool = Field(default=False, exclude_if=lambda restricted: not restricted)
+    was_restricted: bool = Field(default=False, exclude_if=is_empty)
     """The photo has got another preset that is stricter. Stored photos may lack this."""
 
     # Moderation and reports
     moderation: Moderation | None = None
-    before_hold: Moderation | None = Field(None, exclude_if=_is_none)
+    before_hold: Moderation | None = Field(default=None, exclude_if=is_none)
     """The verdict that the hold of an open report has replaced. A dismissal may bring it back."""
-    swapped_after: int | None = Field(None, exclude_if=lambda revision: revision is None)
+    swapped_after: int | None = Field(default=None, exclude_if=is_none)
     """The last revision before the held photo got a new text, or a picture with new content."""
-    report_count: int = Field(0, exclude_if=lambda count: not count)  # open reports and appeals
-    report_kinds: tuple[ReportKind, ...] = Field((), exclude_if=lambda kinds: not kinds)
-    counted_references: tuple[str, ...] = Field((), exclude_if=lambda hashes: not hashes)
+    report_count: int = Field(default=0, exclude_if=is_empty)  # open reports and appeals
+    report_kinds: tuple[ReportKind, ...] = Field(default=(), exclude_if=is_empty)
+    counted_references: tuple[str, ...] = Field(default=(), exclude_if=is_empty)
     """The hashed references of the latest reports that were only counted; see ``reports.py``."""
-    was_rejected: bool = Field(default=False, exclude_if=lambda rejected: not rejected)
+    was_rejected: bool = Field(default=False, exclude_if=is_empty)
     """This is set on deletion, so that owners cannot lower their count of rejections."""
 
     # Deletion, the trash and erasure
-    deleted_by: Claims | None = Field(None, exclude_if=_is_none)
+    deleted_by: Claims | None = Field(default=None, exclude_if=is_none)
     """Read this with ``deletion_claims``, because the stored value may be missing or outdated."""
-    deletion_job: JobRef | None = Field(None, exclude_if=_is_none)
+    deletion_job: JobRef | None = Field(default=None, exclude_if=is_none)
     """The job of the oldest claim. Stored tombstones may name it only in the timeline."""
-    deleted_again_at: datetime | None = Field(None, exclude_if=_is_none)
+    deleted_again_at: datetime | None = Field(default=None, exclude_if=is_none)
     """Set if somebody besides ``deletion_job`` and its repetitions wants the photo deleted."""
-    trash: Trash | None = Field(None, exclude_if=lambda trash: trash is None)
-    preservation: Preservation | None = Field(None, exclude_if=_is_none)
-    erasure: Erasure | None = Field(None, exclude_if=lambda erasure: erasure is None)
+    trash: Trash | None = Field(default=None, exclude_if=is_none)
+    preservation: Preservation | None = Field(default=None, exclude_if=is_none)
+    erasure: Erasure | None = Field(default=None, exclude_if=is_none)
 
     @property
     def sort_key(self) -> str:

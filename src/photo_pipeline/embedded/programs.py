@@ -9,7 +9,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Collection
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import NamedTuple
+from typing import NamedTuple, override
 
 from photo_pipeline.errors import EmbeddedServerError
 
@@ -22,6 +22,7 @@ class Series(NamedTuple):
     major: int
     minor: int
 
+    @override
     def __str__(self) -> str:
         return f"{self.major}.{self.minor}"
 

@@ -3,7 +3,7 @@
 import io
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from dataclasses import replace
+from copy import replace
 from functools import cache
 from types import MappingProxyType
 from typing import Any, Final
@@ -45,7 +45,7 @@ JPEG_BYTES: Final = 6
 """Bytes per pixel of the largest JPEG (noise at the highest quality), with a margin."""
 
 
-class ExactEncoding(Encoding):
+class ExactEncoding(Encoding, frozen=True):
     """How to write graphics: WebP is lossless, PNG has a palette if its colours fit into one.
 
     Presets cannot ask for it.
@@ -206,7 +206,7 @@ def no_larger_than(
     if encoding.format == AUTO and _jpeg_settings(source)["chroma"] == "4:4:4":
         settings["chroma"] = "4:4:4"
     for trial in _stronger_compressions(_quality_of_jpeg(source)):
-        trial_encoding = Encoding(format="jpeg", **settings | trial)
+        trial_encoding = Encoding.model_validate({"format": "jpeg"} | settings | trial)
         trial_picture = encode(picture.name, image, trial_encoding, fields, gamut)
         if len(trial_picture.data) <= len(source):
             return trial_picture

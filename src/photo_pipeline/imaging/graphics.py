@@ -4,6 +4,7 @@ Lossy formats store colour at half the resolution. That is invisible in photogra
 coloured text and thin lines dark and smudged.
 """
 
+from copy import replace
 from typing import Final
 
 import numpy as np
@@ -139,7 +140,7 @@ def encode_graphic(
     """
     is_auto = encoding.format == AUTO
     if is_auto:
-        encoding = encoding.model_copy(update={"chroma": "4:4:4"})
+        encoding = replace(encoding, chroma="4:4:4")
     exact_encoding = ExactEncoding(**encoding.model_dump(include=set(Encoding.model_fields)))
     if encoding.format == "png":
         return encode(name, image, exact_encoding, fields, gamut)
@@ -148,7 +149,7 @@ def encode_graphic(
     is_small_png = default_picture.format == "png" and len(default_picture.data) <= SMALL_BYTES
     if not may_be_lossless or is_small_png or max(image.size) > FORMATS["webp"].max_side:
         return default_picture
-    exact_webp = exact_encoding.model_copy(update={"format": "webp"})
+    exact_webp = replace(exact_encoding, format="webp")
     pixels = _with_fewer_shades(image) if scaled else image
     lossless = encode(name, pixels, exact_webp, fields, gamut)
     if default_picture.format == "png" and len(lossless.data) > LARGE_BYTES:
@@ -172,5 +173,5 @@ def encode_photo(
     """
     fits = max(image.size) <= FORMATS["webp"].max_side
     if encoding.format == AUTO and fits and is_transparent(image):
-        encoding = encoding.model_copy(update={"format": "webp"})
+        encoding = replace(encoding, format="webp")
     return encode(name, image, encoding, fields, gamut)

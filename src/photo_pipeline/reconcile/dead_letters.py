@@ -7,6 +7,7 @@ ignored.
 
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from copy import replace
 from dataclasses import dataclass
 from typing import Final
 
@@ -71,7 +72,7 @@ class DeadLetterRecorder:
             at=utc_now(),
         )
         if photo is not None and is_of_deletion(record, photo):
-            record = record.model_copy(update={"is_deletion_event": True})
+            record = replace(record, is_deletion_event=True)
         is_new = await self.dead_letters.file(record)
         if photo is not None:
             # If the photo was deleted meanwhile, its deletion has missed the new record.

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from contextlib import aclosing
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from itertools import batched
 from typing import Final
 
 from photo_pipeline.domain.photo import utc_now
@@ -65,8 +66,8 @@ class RecoveryRecordWriter:
 
     async def _record_photos(self, photo_ids: Sequence[str]) -> int:
         written = 0
-        for start in range(0, len(photo_ids), PAGE):
-            photos = await self.stores.photos.get_all(photo_ids[start : start + PAGE])
+        for batch in batched(photo_ids, PAGE):
+            photos = await self.stores.photos.get_all(batch)
             entries = await self.stores.blocklist.entries([photo.id for photo in photos])
             records: list[RecoveryRecord] = []
             for photo in photos:

@@ -22,7 +22,8 @@ from contextlib import (
     nullcontext,
     suppress,
 )
-from dataclasses import dataclass, replace
+from copy import replace
+from dataclasses import dataclass
 from itertools import chain
 from typing import Final
 
@@ -105,7 +106,7 @@ async def _running_children(settings: Settings) -> AsyncIterator[SharedPort]:
         for each in exclusive:
             each.close()
         listeners = await open_listeners(http.http_host, port, shared=True)
-        child_http = http.model_copy(update={"http_port": port, "health_port": 0})
+        child_http = replace(http, http_port=port, health_port=0)
         mailboxes = [new_mailbox() for _ in range(http.api_processes)]
         for each in chain(listeners, *mailboxes):
             sockets.enter_context(each)

@@ -5,6 +5,7 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from contextvars import Context
 from dataclasses import dataclass
+from itertools import batched
 from typing import Final
 
 import structlog
@@ -80,8 +81,7 @@ class SharedPoller[T]:
 
     async def _poll(self) -> None:
         keys = list(self._watchers)
-        for start in range(0, len(keys), MAX_BATCH):
-            batch = keys[start : start + MAX_BATCH]
+        for batch in batched(keys, MAX_BATCH):
             values = await self._read(batch)
             for key in batch:
                 for watcher in self._watchers.get(key, ()):

@@ -13,7 +13,7 @@ from collections.abc import AsyncIterator, Iterable, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, override
 
 from prometheus_client import CollectorRegistry, Metric
 from prometheus_client.registry import Collector
@@ -107,5 +107,6 @@ async def _gather(mailboxes: Sequence[Mailbox]) -> CollectorRegistry:
 class _Collected(Collector):
     families: Iterable[Metric]
 
+    @override
     def collect(self) -> Iterable[Metric]:
         return self.families

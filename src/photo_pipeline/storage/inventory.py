@@ -8,6 +8,7 @@ import asyncio
 import hashlib
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import aclosing
+from copy import replace
 from datetime import UTC, datetime, timedelta
 from typing import Final, NamedTuple
 
@@ -60,7 +61,7 @@ def with_files(photo: Photo) -> Photo | None:
 
 def only_original(photo: Photo) -> Photo:
     """Return *photo* without its other files."""
-    return photo.model_copy(update={"pipeline": (), "stages": {}, "edit": None, "last_edit": None})
+    return replace(photo, pipeline=(), stages={}, edit=None, last_edit=None)
 
 
 def is_unchanged(photo: Photo, current: Photo) -> bool:

@@ -9,6 +9,7 @@ removes.
 
 import re
 from collections import defaultdict
+from copy import replace
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
@@ -75,4 +76,4 @@ async def with_details(record: RecoveryRecord, blobs: Blobs) -> RecoveryRecord:
         details = RecoveryRecordDetails.model_validate_json(await blobs.read(_key(record)))
     except ValueError as error:
         raise DamagedRecordError(f"{_key(record)} is damaged") from error
-    return record.model_copy(update={"details": details})
+    return replace(record, details=details)

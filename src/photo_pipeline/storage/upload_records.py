@@ -6,6 +6,7 @@ confirmed photo deleted. Of the texts it has only the names, so that ``recover``
 the texts of the file that they have overridden.
 """
 
+from copy import replace
 from datetime import datetime
 from typing import Final
 
@@ -74,9 +75,9 @@ async def update_upload_record(photo_id: str, photos: Photos, blobs: Blobs) -> N
             await blobs.delete(key)
             return
         layers = with_candidate(undeleted(photo)).layers  # a new file may come with fixed texts
-        current = record.model_copy(update={"texts": layers.overridden_names})
+        current = replace(record, texts=layers.overridden_names)
         if photo.owner != record.owner:
-            current = current.model_copy(update={"owner": photo.owner, "at": utc_now()})
+            current = replace(current, owner=photo.owner, at=utc_now())
         if current == record:
             return
         await blobs.write(key, current.model_dump_json().encode())
@@ -90,7 +91,7 @@ async def change_recorded_owner(
     The record keeps its preset, because the gate of that preset may still hold the photo.
     """
     if record := await read_upload_record(photo_id, blobs):
-        changed = record.model_copy(update={"owner": owner, "at": since or utc_now()})
+        changed = replace(record, owner=owner, at=since or utc_now())
         await blobs.write(upload_record_key(photo_id), changed.model_dump_json().encode())
 
 

@@ -83,12 +83,12 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
         "page",
         lambda photo: (Selection(statuses=NOT_DELETED, stage="detect", before=photo.id), PAGE),
     ),
-    "with a tag": ("page", listed(tag="tag-1")),
-    "with a rare tag": ("page", listed(tag="rare")),
+    "with a tag": ("page", listed(any_tag="tag-1")),
+    "with a rare tag": ("page", listed(any_tag="rare")),
     "tags": ("counts.by_tag", lambda _: ("tag-1",)),
     "with faces": ("page", listed(faces=9)),
-    "with a colour": ("page", listed(colour="pink")),
-    "with all of them": ("page", listed(tag="rare", faces=9, colour="pink")),
+    "with a colour": ("page", listed(any_colour="pink")),
+    "with all of them": ("page", listed(any_tag="rare", faces=9, any_colour="pink")),
     "with an error": ("page", listed(error="damaged", statuses=FAILED)),
     "by id": ("page", lambda photo: (Selection(statuses=NOT_DELETED, ids=(photo.id, "none")), 9)),
     "of a cause": ("page", listed(fingerprint="f" * 16)),
@@ -292,7 +292,7 @@ async def test_counting_the_uploads_of_a_day_reads_no_document(crowd: Crowd) -> 
 
 
 async def test_picture_keys_are_the_recorded_files(crowd: Crowd) -> None:
-    (done,) = await crowd.photos.page(Selection(statuses=(PhotoStatus.DONE,), tag="tag-1"), 1)
+    (done,) = await crowd.photos.page(Selection(statuses=(PhotoStatus.DONE,), any_tag="tag-1"), 1)
     (deleted,) = await crowd.photos.page(Selection(statuses=(PhotoStatus.DELETED,)), 1)
     found = await crowd.photos.picture_keys([done.id, deleted.id, "unknown"])
     assert found == {done.id: set(recorded_files(done)), deleted.id: set()}

@@ -222,7 +222,7 @@ async def test_selection_for_a_job_is_complete(
     stored: Library, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def select() -> list[str]:
-        selection = Selection(statuses=NOT_DELETED, colours=("red", "green"))
+        selection = Selection(statuses=NOT_DELETED, all_colours=("red", "green"))
         pages = MongoPhotos(stored.database).ids(selection)
         return sorted([photo_id async for some in pages for photo_id in some])
 

@@ -76,21 +76,27 @@ async def test_photos_are_found_by_tag_faces_and_colour(photos: Photos) -> None:
     couple = (await detected(photos, facts(**COUPLE))).id
     unseen = (await detected(photos, facts())).id
     await photos.insert(make_photo((DETECT,)))
-    assert await search(photos, tag="cat") == [couple, cat]
-    assert await search(photos, tag="tabby") == await search(photos, tag="egyptian cat") == [cat]
-    assert await search(photos, tag="person") == [couple]
-    assert await search(photos, tag="dog") == []
-    assert await search(photos, tag=("tabby", "person", "dog")) == [couple, cat]
-    assert await search(photos, faces=(0, 2), colour=("blue", "red")) == [couple]
+    assert await search(photos, any_tag="cat") == [couple, cat]
+    assert (
+        await search(photos, any_tag="tabby")
+        == await search(photos, any_tag="egyptian cat")
+        == [cat]
+    )
+    assert await search(photos, any_tag="person") == [couple]
+    assert await search(photos, any_tag="dog") == []
+    assert await search(photos, any_tag=("tabby", "person", "dog")) == [couple, cat]
+    assert await search(photos, faces=(0, 2), any_colour=("blue", "red")) == [couple]
     # Without detection, a photo does not count as having none.
-    assert await search(photos, tags=("cat", "person"), colours=("white", "blue")) == [couple]
-    assert await search(photos, colours=("white", "black")) == []
+    assert await search(photos, all_tags=("cat", "person"), all_colours=("white", "blue")) == [
+        couple
+    ]
+    assert await search(photos, all_colours=("white", "black")) == []
     assert await search(photos, faces=0) == [cat]
     assert await search(photos, faces=2) == [couple]
-    assert await search(photos, colour="blue") == [couple]
-    assert await search(photos, tag="cat", faces=2, colour="white") == [couple]
-    assert await search(photos, tag="cat", faces=2, colour="black") == []
-    assert await search(photos, tag="cat", before=couple) == [cat]
+    assert await search(photos, any_colour="blue") == [couple]
+    assert await search(photos, any_tag="cat", faces=2, any_colour="white") == [couple]
+    assert await search(photos, any_tag="cat", faces=2, any_colour="black") == []
+    assert await search(photos, any_tag="cat", before=couple) == [cat]
     assert await photos.counts.by_tag("ca") == {"cat": 2}
     assert await photos.counts.by_tag("t") == {"tabby": 1}
     assert await photos.counts.by_tag("x") == {}
@@ -98,7 +104,7 @@ async def test_photos_are_found_by_tag_faces_and_colour(photos: Photos) -> None:
     assert await photos.counts.by_tag("t", ("tabby", "cat")) == {"tabby": 1, "cat": 2}
     assert unseen in await search(photos)
     await photos.apply(cat, 1, changes.photo_deleted(await photos.get(cat), at=utc_now()))
-    assert await search(photos, tag="cat") == [couple]
+    assert await search(photos, any_tag="cat") == [couple]
     assert await photos.counts.by_tag("ca") == {"cat": 1}
 
 
@@ -199,7 +205,7 @@ async def test_near_duplicates_are_found_by_an_index(database: Database) -> None
     await database.command("profile", 2)
     found = await store.near_duplicates(example, 10)
     await store.exact_duplicates(example, 10)
-    for wanted in ({"tag": "cat"}, {"faces": 2}, {"colour": "blue"}):
+    for wanted in ({"any_tag": "cat"}, {"faces": 2}, {"any_colour": "blue"}):
         assert await search(store, **wanted) == [example.id]
     assert await search(store, ai=True) == [generated]
     assert await search(store, without_alt_text=True) == [generated]

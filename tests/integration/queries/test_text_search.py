@@ -148,7 +148,7 @@ async def test_words_of_other_languages_match_labels(photos: Photos) -> None:
     both = ["Gatos.jpg", "dock.jpg", "siamese.jpg"]
     assert await find(photos, "gato", labels=labels) == both
     assert await find(photos, "gato jpg", labels=labels) == both
-    assert await find(photos, "gato", labels=labels, tags=("tabby",)) == ["dock.jpg"]
+    assert await find(photos, "gato", labels=labels, all_tags=("tabby",)) == ["dock.jpg"]
     many = {"gato": (*labels["gato"], *(f"tag-{n}" for n in range(MAX_LABELS)))}
     assert await find(photos, "gato", labels=many) == both
 
@@ -244,10 +244,10 @@ async def test_reindexing_withholds_the_labels_of_an_earlier_release(database: D
     as_released = {"found.tags": tags, f"found_by.{SOURCES.index('found')}.keys": ["!98", *tags]}
     for _ in range(2):  # an old worker may store its results again after the reindexing
         await database["photos"].update_one({"_id": photo.id}, {"$set": as_released})
-        assert await find(photos, tag="diaper") == ["1.jpg"]
+        assert await find(photos, any_tag="diaper") == ["1.jpg"]
         assert [await keys.add_missing(), await keys.add_missing()] == [1, 0]
-        assert await find(photos, "diap") == await find(photos, tag="diaper") == []
-        assert await find(photos, "crib person nappy", tag="person") == ["1.jpg"]
+        assert await find(photos, "diap") == await find(photos, any_tag="diaper") == []
+        assert await find(photos, "crib person nappy", any_tag="person") == ["1.jpg"]
         assert await photos.counts.by_tag("", ()) == {"crib": 1, "person": 1}
     assert (await photos.get(photo.id)).facts(DETECT) == facts
 
@@ -281,12 +281,12 @@ async def test_index_follows_the_allowed_labels(
     with allowing("assault rifle"):
         assert await scan() == [2, 1, 0, None]
     assert len(await find(photos, "assault")) == 3
-    assert await find(photos, tag="rifle") == []
+    assert await find(photos, any_tag="rifle") == []
     with allowing("all"):  # this adds a tag, but no word
         assert await keys.apply_allowed_labels() == 2
-    assert len(await find(photos, tag="rifle")) == 2
+    assert len(await find(photos, any_tag="rifle")) == 2
     assert await scan() == [2, 1, 0, None]  # the unfinished scan starts again
-    assert await find(photos, "rifle") == await find(photos, tag="rifle") == []
+    assert await find(photos, "rifle") == await find(photos, any_tag="rifle") == []
 
 
 async def test_text_in_the_picture_is_found_unless_it_is_ignored(photos: Photos) -> None:

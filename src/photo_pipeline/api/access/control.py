@@ -2,7 +2,8 @@
 
 import asyncio
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from copy import replace
+from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Final
 
@@ -145,7 +146,7 @@ async def identify(request: web.Request) -> Caller:
 
 def _as_visitor(caller: Caller) -> Caller:
     if caller.share:
-        return share_caller(caller.share.model_copy(update={"view": VISITOR}))
+        return share_caller(replace(caller.share, view=VISITOR))
     return replace(caller, limits=replace(caller.limits, view=VISITOR))
 
 

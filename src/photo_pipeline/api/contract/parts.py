@@ -2,13 +2,13 @@
 
 import json
 from importlib.resources import files
-from operator import not_
 from typing import Any, Final
 
 from pydantic import BaseModel, Field
 
 from photo_pipeline.api.contract.endpoint import Response
 from photo_pipeline.api.contract.schemas import Json
+from photo_pipeline.runtime.omitted_fields import is_empty
 
 EXAMPLES: Final[Json] = json.loads(
     files("photo_pipeline").joinpath("api", "contract", "examples.json").read_text("utf-8")
@@ -48,7 +48,9 @@ NO_STORE: Final = {"Cache-Control": header("Caches must not store it.", "private
 
 def optional_flag(description: str) -> Any:
     """Return a boolean field that a response has only if it is true."""
-    return Field(default=False, exclude_if=not_, description=f"Present only if true. {description}")
+    return Field(
+        default=False, exclude_if=is_empty, description=f"Present only if true. {description}"
+    )
 
 
 def documented_page(model: type[BaseModel], path: str, example: str = "listPhotos") -> Response:

@@ -62,14 +62,16 @@ _PerceptualHash = Annotated[str, _hex_digits(16), Field(pattern="^[0-9a-f]{16}$"
 class PictureHashes(BaseModel, frozen=True, extra="forbid"):
     """The hashes of a picture; at least one is required."""
 
-    sha256: _Sha256 | None = Field(None, description="The file's SHA-256: blocks identical files.")
+    sha256: _Sha256 | None = Field(
+        default=None, description="The file's SHA-256: blocks identical files."
+    )
     hash: _PerceptualHash | None = Field(
-        None,
+        default=None,
         description="The `dct_hash` of a status document: blocks pictures that look the same. "
         "Refused for nearly blank pictures, because they all look alike.",
     )
     fingerprint: str | None = Field(
-        None,
+        default=None,
         description="Further hashes, which `photo-pipeline known add` computes from a picture. "
         "With them, cropped copies are held too, and only copies are blocked.",
     )
@@ -126,7 +128,7 @@ class KnownPage(BaseModel):
 class KnownQuery(PhotoPageQuery):
     """The query parameters of the blocklist."""
 
-    label: Label | None = Field(None, description="Only the pictures with this label.")
+    label: Label | None = Field(default=None, description="Only the pictures with this label.")
 
 
 class RemovalQuery(BaseModel, extra="forbid"):

@@ -1,6 +1,7 @@
 """Create and show bulk jobs, and change their state."""
 
 import re
+from copy import replace
 from datetime import timedelta
 from functools import partial
 from typing import Annotated, Any, Final
@@ -82,19 +83,19 @@ class JobBody(BaseModel, frozen=True, extra="forbid"):
         "excludes."
     )
     to: str | None = Field(
-        None,
+        default=None,
         max_length=100,
         description="With `reprocess`: the preset to use from now on. By default, each photo gets "
         "the current version of its own preset.",
     )
     from_stage: str | None = Field(
-        None, max_length=100, description="With `reprocess`: the first stage of the runs."
+        default=None, max_length=100, description="With `reprocess`: the first stage of the runs."
     )
     state: Annotated[str, OneOf(("running", "paused"))] = Field(
-        "running", description="`paused`: wait until the state is changed."
+        default="running", description="`paused`: wait until the state is changed."
     )
     begins_in_s: float = Field(
-        0,
+        default=0,
         ge=0,
         le=MAX_DELAY_S,
         description="Delay the start by this many seconds. Until then, `stopped` cancels the job "
@@ -112,10 +113,11 @@ class JobQuery(paging.PageQuery):
     """The query parameters of the list of jobs."""
 
     finished: bool | None = Field(
-        None, description="With `false`, only running and paused jobs; with `true`, the others."
+        default=None,
+        description="With `false`, only running and paused jobs; with `true`, the others.",
     )
     cursor: Annotated[str | None, matching(_NUMBER, paging.EXPECTED_CURSOR)] = Field(
-        None, description=paging.CURSOR
+        default=None, description=paging.CURSOR
     )
 
 
@@ -177,7 +179,7 @@ async def create_job(request: web.Request) -> web.Response:
     )
     job = await services.stores.jobs.add(job, photos.ids, plan, photos.trashed_ids)
     log.info("job.created", job=job.id, action=job.action, photos=job.total, by=job.by)
-    document = JobDocument.of(job).model_copy(update={"warnings": warnings})
+    document = replace(JobDocument.of(job), warnings=warnings)
     return json_response(document, status=202)
 
 

@@ -71,18 +71,18 @@ _Logo = Annotated[bytes, BeforeValidator(_parse_logo), WithJsonSchema({"type": "
 class OwnerBody(BaseModel, frozen=True, extra="forbid"):
     """The new values. Null removes a value, and an omitted field stays unchanged."""
 
-    name: _Name | None = Field(None, description="The name that watermarks show.")
+    name: _Name | None = Field(default=None, description="The name that watermarks show.")
     logo: _Logo | None = Field(
-        None, description=f"A PNG file of at most {MAX_LOGO_BYTES // MIB} MiB, in base64."
+        default=None, description=f"A PNG file of at most {MAX_LOGO_BYTES // MIB} MiB, in base64."
     )
     max_photos: int | None = Field(
-        None, ge=0, le=MAX_QUOTA, description="The quota for the number of photos."
+        default=None, ge=0, le=MAX_QUOTA, description="The quota for the number of photos."
     )
     max_bytes: Annotated[Bytes, Field(ge=0, le=MAX_QUOTA)] | None = Field(
-        None, description="The quota for the total size of the originals."
+        default=None, description="The quota for the total size of the originals."
     )
     max_per_day: int | None = Field(
-        None,
+        default=None,
         ge=0,
         le=MAX_QUOTA,
         description="The daily limit for uploads, replacements and edits that start a run, with "
@@ -149,13 +149,15 @@ class OwnerQuery(paging.PageQuery):
     """The query parameters of the list of owners."""
 
     cursor: Annotated[str | None, BeforeValidator(_parse_cursor)] = Field(
-        None, description=paging.CURSOR
+        default=None, description=paging.CURSOR
     )
     id: tuple[OwnerId, ...] = Field(
-        (), max_length=MAX_VALUES, description="Only this owner. Repeat it for several owners."
+        default=(),
+        max_length=MAX_VALUES,
+        description="Only this owner. Repeat it for several owners.",
     )
     q: str | None = Field(
-        None,
+        default=None,
         max_length=MAX_QUERY_LENGTH,
         description="Only owners whose name has words that begin with these, whatever their case "
         "and accents.",

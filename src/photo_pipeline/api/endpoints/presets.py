@@ -44,7 +44,7 @@ class PresetsDocument(BaseModel):
 
     presets: list[PresetDocument] = Field(description="Built-in presets and your own.")
     max_upload_bytes: int = Field(description="Larger photos are refused, with any preset.")
-    aspect_ratios: tuple[str, ...] = Field((), description="The ratios of public crops.")
+    aspect_ratios: tuple[str, ...] = Field(default=(), description="The ratios of public crops.")
 
 
 @Endpoint("GET /presets", for_owners(ANY_KEY), PHOTOS)

@@ -26,6 +26,7 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import BODY_BYTES, read_body
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 from photo_pipeline.storage.mongo.access.credentials import SESSION_LIFETIME
 
 
@@ -40,31 +41,31 @@ class CallerDocument(BaseModel):
 
     name: str | None = Field(description="Null without a key.")
     scopes: list[Scope] = Field(description="What the caller may do.")
-    owner: str | None = Field(
-        None, exclude_if=lambda owner: owner is None, description="The owner of a token."
-    )
+    owner: str | None = Field(default=None, exclude_if=is_none, description="The owner of a token.")
     view: str | None = Field(
-        None,
-        exclude_if=lambda view: view is None,
+        default=None,
+        exclude_if=is_none,
         description="`visitor` if the key reads only what is public. Otherwise missing.",
     )
     fixed: list[str] = Field(
-        [], exclude_if=lambda names: not names, description="The fields that a token cannot edit."
+        default=[],
+        exclude_if=is_empty,
+        description="The fields that a token cannot edit.",
     )
     notice: str | None = Field(
-        None,
-        exclude_if=lambda notice: notice is None,
+        default=None,
+        exclude_if=is_none,
         description="For callers with the `operate` scope: what to change in the settings.",
     )
     trash_s: float = Field(
-        0,
-        exclude_if=lambda seconds: not seconds,
+        default=0,
+        exclude_if=is_empty,
         description="For how many seconds a photo can be restored after its deletion. Missing if "
         "deletions are final, and for callers without scopes.",
     )
     search_by_description: bool = Field(
         default=False,
-        exclude_if=lambda is_on: not is_on,
+        exclude_if=is_empty,
         description="True if the API has `PHOTO_UNDERSTANDING=search`. Otherwise missing, as it "
         "is for callers without scopes.",
     )

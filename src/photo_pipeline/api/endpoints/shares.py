@@ -49,12 +49,15 @@ class ShareBody(BaseModel, frozen=True, extra="forbid"):
         description="The exact folder, with its case and accents. Its subfolders are not shown."
     )
     view: Annotated[str, OneOf(SHARE_VIEWS)] = Field(
-        VISITOR,
+        default=VISITOR,
         description="`visitor`: only public photos. `guest`: also photos that only `private` or "
         '`serve = "signed"` keeps from visitors, and the field `filename`.',
     )
     lifetime_s: Seconds = Field(
-        DEFAULT_LIFETIME_S, ge=1, le=MAX_LIFETIME_S, description="How long the share is open."
+        default=DEFAULT_LIFETIME_S,
+        ge=1,
+        le=MAX_LIFETIME_S,
+        description="How long the share is open.",
     )
 
 

@@ -43,7 +43,7 @@ class TokenBody(BaseModel, frozen=True, extra="forbid"):
         min_length=1, description="`edit` changes and deletes photos."
     )
     preset: str | None = Field(
-        None,
+        default=None,
         max_length=100,
         description="The preset of all its uploads. Defaults to the one preset to which the "
         "caller's key is limited, or else to `default`.",
@@ -53,15 +53,18 @@ class TokenBody(BaseModel, frozen=True, extra="forbid"):
     copyright: fixed_fields.FixedText = None
     usage_terms: fixed_fields.FixedText = None
     batch: fixed_fields.FixedBatch | None = Field(
-        None, description='The batch of all its uploads, or `""` for none.'
+        default=None, description='The batch of all its uploads, or `""` for none.'
     )
     metadata: fixed_fields.FixedMetadata | None = Field(
-        None,
+        default=None,
         description="The whole `metadata` of its uploads. If it is set, the user cannot change it.",
     )
     private: fixed_fields.FixedPrivate = None
     lifetime_s: Seconds = Field(
-        DEFAULT_LIFETIME_S, ge=1, le=MAX_LIFETIME_S, description="How long the token is valid."
+        default=DEFAULT_LIFETIME_S,
+        ge=1,
+        le=MAX_LIFETIME_S,
+        description="How long the token is valid.",
     )
 
 

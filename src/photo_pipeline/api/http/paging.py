@@ -26,7 +26,7 @@ class PageQuery(BaseModel, extra="forbid"):
     """The query parameter that every list has."""
 
     limit: Annotated[int, WHOLE_NUMBER] = Field(
-        DEFAULT_PAGE, ge=1, le=MAX_PAGE, description="The maximum number of entries."
+        default=DEFAULT_PAGE, ge=1, le=MAX_PAGE, description="The maximum number of entries."
     )
 
 
@@ -37,7 +37,7 @@ class PhotoPageQuery(PageQuery):
         str | None,
         matching(_PHOTO_ID, EXPECTED_CURSOR),
         WithJsonSchema({"type": "string", "format": "uuid"}),
-    ] = Field(None, description=CURSOR)
+    ] = Field(default=None, description=CURSOR)
 
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)

@@ -4,7 +4,7 @@ import asyncio
 from collections.abc import AsyncIterator, Collection, Sequence
 from contextlib import asynccontextmanager, suppress
 from socket import socket
-from typing import Any, Final
+from typing import Any, Final, override
 
 import structlog
 from aiohttp import web
@@ -159,6 +159,7 @@ async def serving(
 class _PrivateErrorsHandler(web.RequestHandler):
     __slots__ = ()
 
+    @override
     def handle_error(self, *args: Any, **kwargs: Any) -> web.StreamResponse:
         response = super().handle_error(*args, **kwargs)
         make_private_by_default(response)
@@ -166,6 +167,7 @@ class _PrivateErrorsHandler(web.RequestHandler):
 
 
 class _Server(web.Server):
+    @override
     def __call__(self) -> web.RequestHandler:
         return _PrivateErrorsHandler(self, loop=asyncio.get_running_loop(), **self._kwargs)
 
@@ -177,6 +179,7 @@ class ApiRunner(web.AppRunner):
     signals, and has no setting for the headers of that response.
     """
 
+    @override
     async def _make_server(self) -> web.Server:
         server = await super()._make_server()
         return _Server(

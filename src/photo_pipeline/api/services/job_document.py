@@ -9,6 +9,7 @@ from photo_pipeline.api.services.search.photo_choice import SHOWN_IDS
 from photo_pipeline.api.services.search.photo_query import ambiguous_words_field
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.rules.runs.job import JobAction, JobState, StoredJob
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 
 
 class JobDocument(BaseModel):
@@ -22,7 +23,7 @@ class JobDocument(BaseModel):
     ambiguous_words: list[str] = ambiguous_words_field()
     warnings: list[str] = Field(
         default_factory=list,
-        exclude_if=lambda warnings: not warnings,
+        exclude_if=is_empty,
         description="Why `reprocess` may not apply the presets file: the file is not loaded, or "
         "lacks a preset that photos have. Only the response to `POST /jobs` has this field, and "
         "only if there are warnings. Their wording may change.",
@@ -35,17 +36,17 @@ class JobDocument(BaseModel):
     failed: int = Field(description="Photos for which the action failed.")
     skipped: int = Field(description="Photos that needed no action, such as deleted ones.")
     in_trash: int = Field(
-        0,
+        default=0,
         description="The selected photos in the trash, which the other numbers leave out. A "
         "deletion, `hide`, `unhide`, another preset and `reject_copies` also apply to them.",
     )
     preserved: int = Field(
-        0,
+        default=0,
         description="The skipped photos whose files an erasure or `empty_trash` has left, because "
         "a moderator has preserved them. Each is removed when its preservation ends.",
     )
     kept: int = Field(
-        0,
+        default=0,
         description="The skipped photos that stay as they are because of another request: hidden "
         "after `unhide`, deleted after `restore`, or in the trash after `empty_trash`.",
     )
@@ -56,8 +57,8 @@ class JobDocument(BaseModel):
     )
     left: int = Field(description="Photos that are not finished yet.")
     waits_for: str | None = Field(
-        None,
-        exclude_if=lambda job_id: job_id is None,
+        default=None,
+        exclude_if=is_none,
         description="The id of an earlier job that must end first; otherwise missing.",
     )
     purges_owed: int = Field(
@@ -66,7 +67,7 @@ class JobDocument(BaseModel):
     )
     search_owed: bool = Field(
         default=False,
-        exclude_if=lambda search_owed: not search_owed,
+        exclude_if=is_empty,
         description="True while an erasure waits for the search index in PostgreSQL to drop the "
         "erased photos; otherwise missing.",
     )
@@ -76,10 +77,10 @@ class JobDocument(BaseModel):
     )
     finished_at: datetime | None = Field(description="Null until the job has ended.")
     by: str | None = Field(description="The key or user that created the job.")
-    key_id: str | None = Field(None, description="The id of that key.")
+    key_id: str | None = Field(default=None, description="The id of that key.")
     by_owner: bool = Field(
         default=False,
-        exclude_if=lambda by_owner: not by_owner,
+        exclude_if=is_empty,
         description="True for the limited erasure that an owner's token starts; otherwise missing.",
     )
     ends_at: datetime | None = Field(description="An estimate.")

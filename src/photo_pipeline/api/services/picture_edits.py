@@ -38,13 +38,13 @@ class PictureEdits(BaseModel, frozen=True, extra="forbid"):
     """What the pictures of a photo show."""
 
     edit: PhotoEdit | None = Field(
-        None,
+        default=None,
         description="Replaces the earlier edit, because each edit starts from the original. "
         "Without the key `crop`, the photo keeps the region of its crop. Null returns to the "
         "original. Covered regions stay covered.",
     )
     focal_point: tuple[Fraction, Fraction] | None = Field(
-        None,
+        default=None,
         description="The point that cropped renditions keep: x and y, as fractions of the edited "
         "picture. If you omit it, the previous focal point follows its subject, unless the edit "
         "crops that subject away.",

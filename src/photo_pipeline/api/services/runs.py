@@ -19,6 +19,7 @@ from photo_pipeline.domain.views.document import (
 from photo_pipeline.errors import UnknownPresetError
 from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
 from photo_pipeline.runtime.http.problems import json_response
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 
 
 class IgnoredField(BaseModel):
@@ -31,7 +32,7 @@ class IgnoredField(BaseModel):
 Ignored = Annotated[
     Sequence[IgnoredField],
     Field(
-        exclude_if=lambda fields: not fields,
+        exclude_if=is_empty,
         description="Unknown fields, and values that could not be used. Missing if none.",
     ),
 ]
@@ -46,8 +47,8 @@ class Accepted(BaseModel):
     links: LinksDocument
     ignored: Ignored = ()
     inherited_texts: Sequence[str] | None = Field(
-        None,
-        exclude_if=lambda paths: paths is None,
+        default=None,
+        exclude_if=is_none,
         description="Only for a replacement: the fields that keep a text of an earlier file, "
         "unless the new file has its own. Afterwards, `replacement` has the final list.",
     )

@@ -11,6 +11,7 @@ import asyncio
 from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import asynccontextmanager, contextmanager, suppress
 from datetime import datetime, timedelta
+from itertools import batched
 from typing import Final
 
 import structlog
@@ -144,8 +145,8 @@ class ChangeFeed:
             async for photo_id, revision in self._photos.revisions_since(since, owners=owners)
             if self._delivered.get(photo_id, 0) < revision
         ]
-        for start in range(0, len(photo_ids), _MAX_BATCH):
-            await self._catch_up(photo_ids[start : start + _MAX_BATCH])
+        for batch in batched(photo_ids, _MAX_BATCH):
+            await self._catch_up(batch)
         self._complete_until = started
 
     async def _catch_up(self, photo_ids: Sequence[str], hinted_revision: int | None = None) -> None:

@@ -31,7 +31,7 @@ class SnapshotOfAll(BaseModel, frozen=True):
     photos: list[PhotoSummary]
 
 
-class PhotoFrame(StatusEvent):
+class PhotoFrame(StatusEvent, frozen=True):
     """A change with the summary of its photo, which may be newer than the change."""
 
     photo: PhotoSummary

@@ -18,6 +18,7 @@ import asyncio
 import time
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
+from copy import replace
 from dataclasses import dataclass
 from datetime import datetime
 from typing import NamedTuple, Self
@@ -156,7 +157,7 @@ async def _build_photo(
         trace=arrival.trace,
     )
     if photo_id.is_early:  # lists must sort the photo by its arrival, not by the age of its id
-        return photo.model_copy(update={"listed_as": new_photo_id()})
+        return replace(photo, listed_as=new_photo_id())
     return photo
 
 

@@ -10,6 +10,7 @@ and after a crash the client sends one byte again, which repeats the acceptance.
 
 import asyncio
 from contextlib import aclosing, suppress
+from copy import replace
 from typing import Any, Final
 from uuid import uuid4
 
@@ -62,7 +63,7 @@ class Appender:
         if not self.upload.finished:
             with suppress(errors.RetryableError):  # a later request or the expiry repeats this
                 await self._finish()
-            self.upload = self.upload.model_copy(update={"finished": True})
+            self.upload = replace(self.upload, finished=True)
         _, status = runs[self.upload.id]
         return status
 

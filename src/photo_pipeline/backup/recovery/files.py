@@ -172,11 +172,16 @@ async def read_original(
     """Describe a stored original; raise MissingBlobError or a BadInputError."""
     with await blobs.open(key) as file, decoding_as(version):
         digest = await asyncio.to_thread(hashlib.file_digest, file, "sha256")  # type: ignore[arg-type]
-        facts = {"bytes": file.tell(), "sha256": digest.hexdigest()}
+        size = file.tell()
         probed = await asyncio.to_thread(probe, file, max_pixels)
     _, _, filename = key.rpartition("/")
     return OriginalFile(
-        original=key, filename=filename, decoder_version=version, **facts, **asdict(probed)
+        original=key,
+        filename=filename,
+        decoder_version=version,
+        bytes=size,
+        sha256=digest.hexdigest(),
+        **asdict(probed),
     )
 
 

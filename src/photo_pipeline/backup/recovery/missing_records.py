@@ -8,7 +8,9 @@ removal of the files until its job reaches the photo, because a backup may lack 
 """
 
 from collections.abc import Mapping, Sequence
+from copy import replace
 from dataclasses import dataclass, field
+from itertools import batched
 
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.privacy import Privacy
@@ -79,8 +81,7 @@ class MissingRecords:
         """
         missing = []
         photo_ids = sorted(records)
-        for start in range(0, len(photo_ids), PAGE):
-            page = photo_ids[start : start + PAGE]
+        for page in batched(photo_ids, PAGE):
             photos = {photo.id: photo for photo in await self.stores.photos.get_all(page)}
             entries = await self.stores.blocklist.entries(page)
             for photo_id in page:
@@ -128,7 +129,7 @@ class MissingRecords:
             return []
         kind = RecoveryRecordKind.UNBLOCKED if change.kind in undoing_kinds else change.kind
         change = await with_details(change, self.blobs)
-        return [change.model_copy(update={"kind": kind})]
+        return [replace(change, kind=kind)]
 
     async def _lacking_changes_and_removal(
         self, records: Sequence[RecoveryRecord], photo: Photo | None, *, is_preserved: bool
@@ -155,8 +156,8 @@ class MissingRecords:
         if erasure is None:  # the removal is a deletion, whose details have its time in the trash
             removal = await with_details(removal, self.blobs)
         if emptying:
-            details = removal.details.model_copy(update={"restorable_until": None})
-            removal = removal.model_copy(update={"details": details})
+            details = replace(removal.details, restorable_until=None)
+            removal = replace(removal, details=details)
         # If the files outlast the removal, reapply the changes too. Otherwise a restore from the
         # trash would publish what was taken down, and a preservation could keep another file than
         # the moderator has judged.
@@ -213,7 +214,7 @@ class MissingRecords:
             earlier = await with_details(missing.pop(), self.blobs)
             privacy = earlier.details.model_dump(include=set(Privacy._fields))
             details = details.model_copy(update={**privacy, "claims": earlier.details.claims})
-        return [newest.model_copy(update={"details": details})]
+        return [replace(newest, details=details)]
 
 
 def _lacking_claims(

@@ -8,7 +8,8 @@ import sys
 from collections import defaultdict
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 from contextlib import asynccontextmanager
-from dataclasses import dataclass, field, replace
+from copy import replace
+from dataclasses import dataclass, field
 from functools import partial
 from itertools import groupby
 from typing import Final
@@ -361,7 +362,7 @@ class RecordRecovery:
         # If the database lacks the photo, delete an empty placeholder instead. A placeholder has
         # nothing to restore, so drop the record's details, which could keep it in the trash.
         if await stores.photos.insert(repeating.placeholder(record.subject)):
-            record = record.model_copy(update={"details": RecoveryRecordDetails()})
+            record = replace(record, details=RecoveryRecordDetails())
 
         async def decide(photo: Photo) -> list[Change]:
             is_deleted = photo.status is PhotoStatus.DELETED
@@ -380,8 +381,8 @@ class RecordRecovery:
         hides = record.kind in (RecoveryRecordKind.RESTRICTED, RecoveryRecordKind.HIDDEN_AGAIN)
         as_key = hiding_as_key if hides else Claims.as_key
         claims = details.claims and as_key(details.claims, reused)
-        details = details.model_copy(update={"job": None, "claims": claims})
-        return record.model_copy(update={"details": details})
+        details = replace(details, job=None, claims=claims)
+        return replace(record, details=details)
 
     async def _is_id_reused(self, job: JobRef) -> bool:
         """Return whether the database from the backup has given the id of *job* to another job."""
@@ -408,7 +409,7 @@ class RecordRecovery:
             in_archive=self.had_archive,
         )
         owner = None if is_full_erasure else photo.owner
-        erased_photo = photo.model_copy(update={"owner": owner, "erasure": erasure})
+        erased_photo = replace(photo, owner=owner, erasure=erasure)
         await stores.erasures.erase_photo(erased_photo, erasure)
         await stores.erasures.finish(erased_photo, complete=True)
 

@@ -4,7 +4,7 @@ The restore of a photo from the trash is in ``domain/rules/removal/trash.py``.
 """
 
 from collections.abc import Sequence
-from dataclasses import replace
+from copy import replace
 from datetime import datetime
 from typing import Final
 
@@ -182,7 +182,7 @@ def _restricting_run(
     if is_same_preset(photo.preset, planned.preset) and moderation == photo.moderation:
         return None
     change = rerun(
-        as_finished(photo).model_copy(update={"moderation": moderation}),
+        replace(as_finished(photo), moderation=moderation),
         preset=planned.preset,
         pipeline=planned.pipeline,
         from_stage=None,
@@ -237,10 +237,11 @@ def repeated_replacement(
 
     *formers* are the originals that it had between the backup and *file*.
     """
-    stages = {name: slot.model_copy(update={"facts": {}}) for name, slot in photo.stages.items()}
+    stages = {name: replace(slot, facts={}) for name, slot in photo.stages.items()}
     unprocessed = {"stages": stages, "embedded": {}}
     keep_texts = not lacks_text_removal(photo, record)
-    candidate = Candidate(**vars(photo) | vars(file) | unprocessed, keep_texts=keep_texts)
+    fields = vars(photo) | vars(file) | unprocessed | {"keep_texts": keep_texts}
+    candidate = Candidate.model_validate(fields)
     with_new_file = with_candidate(photo, candidate)
     label = blocklist_label or blocklist_label_of(photo.moderation)  # a blocked photo stays held
     change = repeated_edit(with_new_file, record, label, at=at)

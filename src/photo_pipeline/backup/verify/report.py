@@ -2,7 +2,7 @@
 
 from collections import Counter
 from dataclasses import asdict, dataclass, field
-from typing import Any
+from typing import Any, override
 
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.runtime.text.plurals import counted
@@ -23,6 +23,7 @@ class Violation:
     what: str
     value: str
 
+    @override
     def __str__(self) -> str:
         return f"{self.photo_id} {self.rendition}: {self.what}: {self.value}"
 

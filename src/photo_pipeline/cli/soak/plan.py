@@ -4,7 +4,7 @@ import random
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Final
+from typing import Final, override
 
 from photo_pipeline.errors import SettingsError
 from photo_pipeline.runtime.text.user_input import split_list
@@ -67,6 +67,7 @@ class Fault:
     action: FaultKind
     for_s: float = 0.0
 
+    @override
     def __str__(self) -> str:
         match self.action:
             case FaultKind.KILL if self.for_s:

@@ -26,7 +26,7 @@ class Headers(BaseModel, frozen=True, populate_by_name=True, extra="ignore"):
 
     traceparent: _Trace
     tracestate: str | None = Field(
-        None, description="Vendor-specific trace data, propagated from the upload."
+        default=None, description="Vendor-specific trace data, propagated from the upload."
     )
 
     def encode(self) -> dict[str, Any]:
@@ -34,55 +34,73 @@ class Headers(BaseModel, frozen=True, populate_by_name=True, extra="ignore"):
         return self.model_dump(by_alias=True, exclude_none=True)
 
 
-class StatusHeaders(Headers):
+class StatusHeaders(Headers, frozen=True):
     """Headers of a status hint."""
 
-    others: tuple[str, ...] | None = Field(
-        None, alias=ROUTING_KEYS, description="The ids of the other photos in the hint."
-    )
+    others: Annotated[
+        tuple[str, ...] | None,
+        Field(alias=ROUTING_KEYS, description="The ids of the other photos in the hint."),
+    ] = None
 
 
-class RepeatHeaders(Headers):
+class RepeatHeaders(Headers, frozen=True):
     """Headers of an event that returns to the one subscriber that failed to handle it."""
 
-    attempt: int = Field(alias=ATTEMPT, ge=1, description="The number of the next attempt, from 1.")
-    receiver: str | None = Field(
-        None, alias=RECEIVER, description="The webhook that failed, as a hash of its URL."
-    )
-    not_before: int | None = Field(
-        None,
-        alias=NOT_BEFORE,
-        description="When the next attempt may begin, in Unix seconds, if a receiver asks to wait "
-        "for longer than its retry delay.",
-    )
+    attempt: Annotated[
+        int, Field(alias=ATTEMPT, ge=1, description="The number of the next attempt, from 1.")
+    ]
+    receiver: Annotated[
+        str | None,
+        Field(alias=RECEIVER, description="The webhook that failed, as a hash of its URL."),
+    ] = None
+    not_before: Annotated[
+        int | None,
+        Field(
+            alias=NOT_BEFORE,
+            description="When the next attempt may begin, in Unix seconds, if a receiver asks "
+            "to wait for longer than its retry delay.",
+        ),
+    ] = None
 
 
-class DeadLetterHeaders(Headers):
+class DeadLetterHeaders(Headers, frozen=True):
     """Why a worker gave up on a message."""
 
-    code: str = Field(alias="x-error-code", description="The stable code of the error.")
-    message: str = Field(alias="x-error-message", description="The error in one sentence.")
-    type: str = Field(alias="x-error-type", description="The exception's type.")
-    frames: str = Field(
-        alias="x-error-frames",
-        description="The pipeline's own functions in the traceback, one per line, outermost first.",
+    code: Annotated[str, Field(alias="x-error-code", description="The stable code of the error.")]
+    message: Annotated[
+        str, Field(alias="x-error-message", description="The error in one sentence.")
+    ]
+    type: Annotated[str, Field(alias="x-error-type", description="The exception's type.")]
+    frames: Annotated[
+        str,
+        Field(
+            alias="x-error-frames",
+            description="The pipeline's own functions in the traceback, one per line, "
+            "outermost first.",
+        ),
+    ]
+    traceback: Annotated[
+        str | None, Field(alias="x-error-traceback", description="The end of the traceback.")
+    ] = None
+    worker: Annotated[str, Field(alias="x-worker", description="The process that gave up.")]
+    version: Annotated[str, Field(alias="x-version", description="The version of the pipeline.")]
+    died_at: Annotated[str, Field(alias="x-died-at", description="When it gave up (RFC 3339).")]
+    attempt: Annotated[int | None, Field(alias=ATTEMPT, ge=1, description="The last attempt.")] = (
+        None
     )
-    traceback: str | None = Field(
-        None, alias="x-error-traceback", description="The end of the traceback."
-    )
-    worker: str = Field(alias="x-worker", description="The process that gave up.")
-    version: str = Field(alias="x-version", description="The version of the pipeline.")
-    died_at: str = Field(alias="x-died-at", description="When it gave up (RFC 3339).")
-    attempt: int | None = Field(None, alias=ATTEMPT, ge=1, description="The last attempt.")
 
 
-class BrokerDeathHeaders(Headers):
+class BrokerDeathHeaders(Headers, frozen=True):
     """Headers of a message that RabbitMQ itself gave up on, after too many deliveries."""
 
-    queue: str = Field(
-        alias="x-first-death-queue", description="The queue that dropped the message first."
-    )
-    reason: str = Field(
-        alias="x-first-death-reason",
-        description="`delivery_limit`, or `expired` if the message had been retried before.",
-    )
+    queue: Annotated[
+        str,
+        Field(alias="x-first-death-queue", description="The queue that dropped the message first."),
+    ]
+    reason: Annotated[
+        str,
+        Field(
+            alias="x-first-death-reason",
+            description="`delivery_limit`, or `expired` if the message had been retried before.",
+        ),
+    ]

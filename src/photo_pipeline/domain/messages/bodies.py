@@ -1,8 +1,9 @@
 """Messages in RabbitMQ: JSON that refers to pictures and never contains them."""
 
 from collections.abc import Iterator, Sequence
+from copy import replace
 from datetime import datetime
-from typing import Annotated, Any, Final, Literal, Self
+from typing import Annotated, Any, Final, Literal, Self, override
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
@@ -16,6 +17,7 @@ from photo_pipeline.domain.views import document
 from photo_pipeline.domain.views.document import JobId, StatusDocument, status_document
 from photo_pipeline.domain.views.reports import ReportDocument, report_documents
 from photo_pipeline.errors import MalformedMessageError
+from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.runtime.text.validation import describe_errors
 from photo_pipeline.runtime.urls.public_url import UNKNOWN, PublicUrl
 
@@ -27,11 +29,11 @@ _RUN_STARTS: Final = frozenset({EventType.PHOTO_QUEUED, EventType.PHOTO_DELETED}
 _Name = Annotated[str, Field(min_length=1, max_length=_MAX_LENGTH)]
 
 
-class Message(TolerantModel):
+class Message(TolerantModel, frozen=True):
     """The base class of all messages."""
 
     # Ignoring unknown fields lets older consumers read messages of newer publishers.
-    model_config = ConfigDict(frozen=True, extra="ignore")
+    model_config = ConfigDict(extra="ignore")
 
     def encode(self) -> bytes:
         """Return the message as UTF-8 JSON."""
@@ -46,7 +48,7 @@ class Message(TolerantModel):
             raise MalformedMessageError(f"{cls.__name__}: {describe_errors(error, cls)}") from error
 
 
-class WorkMessage(Message):
+class WorkMessage(Message, frozen=True):
     """One photo to process in one stage, with its routing slip: the ``remaining`` stages.
 
     ``attempt`` counts from 1. It is part of the message, because RabbitMQ's own counters differ
@@ -65,21 +67,22 @@ class WorkMessage(Message):
     original: str
     preset: str
 
-    def forward(self) -> Self | None:
+    def forward(self) -> WorkMessage | None:
         """Return the message for the next stage, or None after the last."""
         if not self.remaining:
             return None
         stage, *remaining = self.remaining
-        fresh = {"attempt": 1, "crashes": 0, "replays": 0}
-        return self.model_copy(update={"stage": stage, "remaining": tuple(remaining), **fresh})
+        return replace(
+            self, stage=stage, remaining=tuple(remaining), attempt=1, crashes=0, replays=0
+        )
 
-    def again(self, *, attempt: int, crashes: int) -> Self:
+    def again(self, *, attempt: int, crashes: int) -> WorkMessage:
         """Return the message for the next attempt of the same stage."""
-        return self.model_copy(update={"attempt": attempt, "crashes": crashes})
+        return replace(self, attempt=attempt, crashes=crashes)
 
-    def replayed(self) -> Self:
+    def replayed(self) -> WorkMessage:
         """Return the message for the first attempt after a replay from the dead letters."""
-        return self.model_copy(update={"attempt": 1, "crashes": 0, "replays": self.replays + 1})
+        return replace(self, attempt=1, crashes=0, replays=self.replays + 1)
 
 
 def first_message(photo: Photo) -> WorkMessage:
@@ -100,7 +103,7 @@ def first_message(photo: Photo) -> WorkMessage:
     )
 
 
-class TrialMessage(Message):
+class TrialMessage(Message, frozen=True):
     """A request for a dry run: would *stage* succeed now with a photo that it failed on?
 
     A worker runs the stage, stores nothing and responds. Responses after ``answer_before`` are
@@ -122,7 +125,7 @@ class TrialError(BaseModel, frozen=True):
     fingerprint: str
 
 
-class TrialAnswer(Message):
+class TrialAnswer(Message, frozen=True):
     """The result of a dry run, successful without an ``error``; it took ``work_ms``."""
 
     photo_id: str
@@ -133,7 +136,7 @@ class TrialAnswer(Message):
     error: TrialError | None
 
 
-class SizeMessage(Message):
+class SizeMessage(Message, frozen=True):
     """A request for an on-demand size of a photo."""
 
     v: Literal[1] = 1
@@ -141,11 +144,11 @@ class SizeMessage(Message):
     size: _Name
     format: _Name
     framing_version: int = Field(
-        0, description="The version of the cropping under whose key the API expects a crop."
+        default=0, description="The version of the cropping under whose key the API expects a crop."
     )
 
 
-class StatusEvent(Message):
+class StatusEvent(Message, frozen=True):
     """One change of a photo, as in its timeline; also the message of status streams."""
 
     type: EventType
@@ -162,8 +165,9 @@ class StatusEvent(Message):
     job: JobId | None = None
     reason: str | None = None
     statement: str | None = None
-    owner: str | None = Field(None, description="The photo's current owner, if it has one.")
+    owner: str | None = Field(default=None, description="The photo's current owner, if it has one.")
 
+    @override
     def encode(self) -> bytes:
         """Return the event as UTF-8 JSON, without the fields that do not apply."""
         return self.model_dump_json(exclude_none=True).encode()
@@ -174,7 +178,7 @@ class StatusEvent(Message):
         return self.type in TERMINAL_EVENTS
 
 
-class StatusHint(StatusEvent):
+class StatusHint(StatusEvent, frozen=True):
     """The latest change, with ``earlier`` changes, which may belong to other photos."""
 
     tolerant = False  # the API cannot know whether end users may see a new type of event
@@ -213,18 +217,14 @@ def latest_event(photo: Photo) -> StatusEvent:
     return status_event(photo.id, photo.revision, photo.timeline[-1], photo.owner)
 
 
-def _is_none(value: object) -> bool:
-    return value is None
-
-
-class OutcomeEvent(Message):
+class OutcomeEvent(Message, frozen=True):
     """A photo is done, has failed, or was edited, reported, reviewed, hidden, deleted or restored.
 
     The event is published on ``processed_images``. It may be delivered more than once; subscribers
     drop repeats by ``event_id``.
     """
 
-    v: Literal[1] = Field(1, description="The version of the message format.")
+    v: Literal[1] = Field(default=1, description="The version of the message format.")
     event_id: str = Field(
         description="`<photo id>:<revision>`. It is the same in every delivery of the event. After "
         "the recovery of a database backup, revisions may repeat, so the ids get a third part."
@@ -233,19 +233,21 @@ class OutcomeEvent(Message):
     photo_id: str = Field(description="The photo's id.")
     revision: int
     at: datetime
-    owner: str | None = Field(None, description=OWNER_MEANS)
-    by: str | None = Field(None, exclude_if=_is_none, description=document.BY_MEANS)
-    key_id: str | None = Field(None, exclude_if=_is_none, description=document.KEY_ID_MEANS)
-    by_owner: bool | None = Field(None, exclude_if=_is_none, description=document.BY_OWNER_MEANS)
-    job: JobId | None = Field(None, exclude_if=_is_none, description=document.JOB_MEANS)
+    owner: str | None = Field(default=None, description=OWNER_MEANS)
+    by: str | None = Field(default=None, exclude_if=is_none, description=document.BY_MEANS)
+    key_id: str | None = Field(default=None, exclude_if=is_none, description=document.KEY_ID_MEANS)
+    by_owner: bool | None = Field(
+        default=None, exclude_if=is_none, description=document.BY_OWNER_MEANS
+    )
+    job: JobId | None = Field(default=None, exclude_if=is_none, description=document.JOB_MEANS)
     reports: list[ReportDocument] | None = Field(
-        None,
-        exclude_if=_is_none,
+        default=None,
+        exclude_if=is_none,
         description="For `photo.reported`, the new report. For a decision or a dismissal, the "
         "reports that it has closed, as far as they were listed. Missing if there are none.",
     )
     report_count: int | None = Field(
-        None, exclude_if=_is_none, description="How many reports the moderator has closed."
+        default=None, exclude_if=is_none, description="How many reports the moderator has closed."
     )
     photo: StatusDocument = Field(description="The photo's status document.")
 
@@ -314,7 +316,7 @@ def event_of_revision(photo: Photo, revision: int, public_url: PublicUrl) -> Out
 
 def _event_of_entry(photo: Photo, revision: int, public_url: PublicUrl) -> OutcomeEvent:
     entry = photo.timeline[revision - 1]
-    published = entry.model_copy(update={"type": entry.published_as or entry.type})
+    published = replace(entry, type=entry.published_as or entry.type)
     return _outcome(photo, status_event(photo.id, revision, published), public_url)
 
 

@@ -20,7 +20,7 @@ Hit = tuple[float, str]
 _Text = Annotated[str, Field(max_length=MAX_TEXT_LENGTH)]
 
 
-class SearchRequest(Message):
+class SearchRequest(Message, frozen=True):
     """A request for the photos that match ``about``, or that resemble the photo ``similar_to``.
 
     The response has at most ``limit`` hits that rank below ``after``. If ``among`` is set, only
@@ -32,14 +32,14 @@ class SearchRequest(Message):
     request_id: str = Field(default_factory=lambda: uuid4().hex)
     about: _Text | None = None
     similar_to: str | None = None
-    among: tuple[str, ...] | None = Field(None, max_length=MAX_AMONG)
+    among: tuple[str, ...] | None = Field(default=None, max_length=MAX_AMONG)
     after: Hit | None = None
     any_score: bool = False
-    limit: int = Field(1, ge=1, le=MAX_HITS)
-    phrases: tuple[_Text, ...] = Field((), max_length=MAX_PHRASES)
+    limit: int = Field(default=1, ge=1, le=MAX_HITS)
+    phrases: tuple[_Text, ...] = Field(default=(), max_length=MAX_PHRASES)
 
 
-class SearchResponse(Message):
+class SearchResponse(Message, frozen=True):
     """The ``hits``, best first, or the ``vectors`` of the phrases, or why there are none.
 
     Hits may be outdated or include hidden photos, so the API checks each hit. If the text was

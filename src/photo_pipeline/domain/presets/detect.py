@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Collection, Mapping, Sequence
+from copy import replace
 from typing import Annotated, Any, Final, Literal, Self, get_args
 
 from pydantic import BeforeValidator, Field, ValidationInfo, field_validator, model_validator
@@ -16,6 +17,7 @@ from photo_pipeline.domain.values.pictures.edit import EditParameter
 from photo_pipeline.domain.values.pictures.personal_watermark import DrawnLogo
 from photo_pipeline.domain.values.search.terms import MAX_TAG_LENGTH, as_tag
 from photo_pipeline.domain.values.stage import ORIGINAL, Parameters
+from photo_pipeline.runtime.omitted_fields import is_empty
 from photo_pipeline.runtime.text.user_input import clean, find_similar, find_word, parse_word
 
 RENDITION: Final = "1280"
@@ -37,7 +39,7 @@ _LOWEST_THRESHOLD: Final = 0.1
 _MinScore = Annotated[
     float, Field(ge=_LOWEST_THRESHOLD, le=1, exclude_if=lambda score: score == DEFAULT_MIN_SCORE)
 ]
-_OMIT_EMPTY: Final = Field(exclude_if=lambda value: not value)
+_OMIT_EMPTY: Final = Field(exclude_if=is_empty)
 
 MAX_PHRASES: Final = 400
 """Limits rules and extra tags together, because the worker sends their vectors with each photo."""
@@ -128,7 +130,7 @@ def blurred_name(rendition: str) -> str:
     return f"{rendition}-blurred"
 
 
-class DetectParameters(Parameters):
+class DetectParameters(Parameters, frozen=True):
     """Which detectors to run, their thresholds, and what to blur.
 
     The thresholds have minimum values, which keep noise out of search results. See
@@ -179,12 +181,10 @@ class DetectParameters(Parameters):
     """
     blur_encoding: Encoding = Encoding()
     """How to encode the blurred copies. Default: like the rendition."""
-    source_qualities: Internal[Mapping[str, SourceQuality]] = Field(
-        {}, exclude_if=lambda qualities: not qualities
-    )
+    source_qualities: Internal[Mapping[str, SourceQuality]] = Field(default={}, exclude_if=is_empty)
     """The qualities that the preset sets for the renditions, and that blurred copies inherit."""
     unblurred: Literal["signed", "withheld"] = Field(
-        "withheld", exclude_if=lambda served: served == "withheld"
+        default="withheld", exclude_if=lambda served: served == "withheld"
     )
     """Who may see the unblurred pictures of a photo with blurred copies: clients with a signed URL
     (`signed`) or nobody (`withheld`).
@@ -206,7 +206,7 @@ class DetectParameters(Parameters):
     from 0.1 to 1. If one is below `min_rule`, `GET /presets` shows it as `min_rule`, and lists the
     other rules here."""
     rule_detail: Literal["whole", "parts", "tiles"] = Field(
-        "whole", exclude_if=lambda detail: detail == "whole"
+        default="whole", exclude_if=lambda detail: detail == "whole"
     )
     """What rules look at. With `whole`, they see mainly the subject. With `parts`, they also see
     things beside it, and report a `point`. `tiles` adds four enlarged crops for small things, and
@@ -226,7 +226,7 @@ class DetectParameters(Parameters):
     """Your own stages, for whose flags a gate holds a photo. They must run before `detect`."""
     stage_flags: Internal[Annotated[tuple[str, ...], _OMIT_EMPTY]] = ()
     """The flags of the `review_stages` for the photo, as `stage/flag`."""
-    phrase_vectors: Internal[PhraseVectors] = Field("no text model", exclude=True)
+    phrase_vectors: Internal[PhraseVectors] = Field(default="no text model", exclude=True)
     """The vectors of the phrases, which the worker adds for the sandbox."""
     edit: Internal[EditParameter] = None
     """The photo's edit."""
@@ -270,7 +270,7 @@ class DetectParameters(Parameters):
         return thresholds
 
     @model_validator(mode="after")
-    def _with_lowest_min_rule(self, info: ValidationInfo) -> Self:
+    def _with_lowest_min_rule(self, info: ValidationInfo) -> DetectParameters:
         """Store the lowest of all thresholds as ``min_rule``. Each rule keeps its threshold.
 
         Stored presets have this form, and their version and recipe hash depend on it.
@@ -279,7 +279,7 @@ class DetectParameters(Parameters):
         if info.context != IN_PRESETS_FILE or lowest >= self.min_rule:
             return self
         thresholds = {name: self.threshold_of(name) for name in self.rules}
-        return self.model_copy(update={"min_rule": lowest, "rule_thresholds": thresholds})
+        return replace(self, min_rule=lowest, rule_thresholds=thresholds)
 
     @model_validator(mode="after")
     def _consistent(self) -> Self:
@@ -309,14 +309,14 @@ class DetectParameters(Parameters):
     def _chosen(self) -> tuple[str, ...]:
         return get_args(DetectorName) if self.detectors == _ALL else self.detectors
 
-    def completed(self, _pictures: Sequence[str], earlier: StoredStages) -> Self:
+    def completed(self, _pictures: Sequence[str], earlier: StoredStages) -> DetectParameters:
         qualities = source_qualities(earlier, self.renditions_to_blur)
-        return self.model_copy(update={"source_qualities": qualities})
+        return replace(self, source_qualities=qualities)
 
-    def with_detector(self, name: str) -> Self:
+    def with_detector(self, name: DetectorName) -> DetectParameters:
         if name in self._chosen:
             return self
-        return self.model_copy(update={"detectors": (*self.detectors, name)})
+        return replace(self, detectors=(*self.detectors, name))
 
     @property
     def renditions_to_blur(self) -> tuple[str, ...]:

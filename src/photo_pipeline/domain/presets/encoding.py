@@ -18,7 +18,7 @@ MAX_EFFORT: Final = 9
 WrittenFormat = Literal["jpeg", "png", "webp", "avif"]
 
 
-class Encoding(Parameters):
+class Encoding(Parameters, frozen=True):
     """How to encode a picture."""
 
     format: Literal["auto", WrittenFormat] = "auto"

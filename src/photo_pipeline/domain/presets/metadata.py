@@ -10,6 +10,7 @@ from photo_pipeline.domain.values.provenance import ReservedRight
 from photo_pipeline.domain.values.stage import DATA_MINING, Parameters, Subject
 from photo_pipeline.domain.values.texts.fields import GROUPS, TAKEN_AT
 from photo_pipeline.domain.values.texts.groups import Group, with_implied
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 
 SENT: Final = (
     *("title", "headline", "caption", "keywords", "creator", "credit", "copyright", "usage_terms"),
@@ -41,7 +42,7 @@ MAX_KEYWORDS_LENGTH: Final = 5000
 """Stock photos have up to 100 keywords. All must fit into the 64 KB of XMP that a JPEG has."""
 
 
-class MetadataParameters(Parameters):
+class MetadataParameters(Parameters, frozen=True):
     """The metadata that renditions keep; everything else is removed.
 
     - `copyright` is the copyright notice.
@@ -61,23 +62,17 @@ class MetadataParameters(Parameters):
     keep: Annotated[tuple[Keepable, ...], Field(max_length=11)] = _KEPT_BY_DEFAULT
     """The groups of fields to keep. An empty list keeps nothing."""
     # Omitted unless set, so that the versions of older presets and recipe hashes stay valid.
-    data_mining: ReservedRight | None = Field(None, exclude_if=lambda value: value is None)
+    data_mining: ReservedRight | None = Field(default=None, exclude_if=is_none)
     """What renditions say about data mining if the photo itself says nothing."""
     alt_text: Annotated[str, Field(max_length=MAX_FIELD)] | None = Field(
-        None, exclude_if=lambda value: value is None
+        default=None, exclude_if=is_none
     )
     """Overrides the alt text in the file. The alt text of an upload takes precedence."""
-    texts: Internal[Mapping[str, str]] = Field(
-        default_factory=dict, exclude_if=lambda value: not value
-    )
+    texts: Internal[Mapping[str, str]] = Field(default_factory=dict, exclude_if=is_empty)
     """The upload's fields, which override the embedded metadata."""
-    sidecar: Internal[Mapping[str, str]] = Field(
-        default_factory=dict, exclude_if=lambda value: not value
-    )
+    sidecar: Internal[Mapping[str, str]] = Field(default_factory=dict, exclude_if=is_empty)
     """The fields of the upload's sidecar, which ``texts`` override."""
-    inherited: Internal[Mapping[str, str]] = Field(
-        default_factory=dict, exclude_if=lambda value: not value
-    )
+    inherited: Internal[Mapping[str, str]] = Field(default_factory=dict, exclude_if=is_empty)
     """The texts of replaced files, which the embedded metadata override."""
 
     @field_validator("keep")

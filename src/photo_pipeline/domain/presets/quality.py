@@ -24,7 +24,7 @@ class QualityTable(NamedTuple):
     values: Mapping[str, Any]
 
 
-class SourceQuality(Parameters):
+class SourceQuality(Parameters, frozen=True):
     """The quality that a preset sets for a picture, and the format that the number refers to."""
 
     quality: int

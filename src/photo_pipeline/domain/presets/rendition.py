@@ -41,7 +41,7 @@ class _Scale(NamedTuple):
     old: int
 
 
-class RenditionParameters(Encoding):
+class RenditionParameters(Encoding, frozen=True):
     """One rendition, in one size and format.
 
     Set either `longest_side`, or `width` and `height`.
@@ -77,7 +77,7 @@ class RenditionParameters(Encoding):
     explicitly to keep the first frame in all stills of the preset.
     """
     # Omitted unless set, so that the versions of older presets and recipe hashes stay valid.
-    credentials: Choice = Field("auto", exclude_if=lambda choice: choice == "auto")
+    credentials: Choice = Field(default="auto", exclude_if=lambda choice: choice == "auto")
     """Where the C2PA manifest goes if the service has a certificate: into the file (`embedded`, not
     for AVIF) or into a `sidecar` file. `auto` embeds it in renditions of 1000 px or more."""
 

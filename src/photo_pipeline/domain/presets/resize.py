@@ -14,13 +14,14 @@ from photo_pipeline.domain.presets.validation import IN_PRESETS_FILE
 from photo_pipeline.domain.values.pictures.edit import EditParameter, Fraction
 from photo_pipeline.domain.values.pictures.framing import Framing
 from photo_pipeline.domain.values.stage import DELIVERY, Box, Parameters
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 
 MAX_FACES: Final = 100
 MAX_TOLERANCE: Final = 0.1
 WATERMARK_SHARE: Final = "watermark_share"  # a fact: how much of `watermark_box` a crop shows
 
 
-class ResizeParameters(Parameters):
+class ResizeParameters(Parameters, frozen=True):
     """Which renditions to make of a photo."""
 
     sizes: Annotated[tuple[Side, ...], Field(max_length=MAX_RENDITIONS)] = (2048, 1280, 640, 320)
@@ -41,12 +42,12 @@ class ResizeParameters(Parameters):
     # These four omit their defaults, so that older preset versions and recipe hashes stay valid.
     hdr: bool = Field(default=True, exclude_if=lambda hdr: hdr)
     """Whether JPEGs of 640 px or more keep the gain map of an HDR photo."""
-    wide_gamut: bool = Field(default=False, exclude_if=lambda wide: not wide)
+    wide_gamut: bool = Field(default=False, exclude_if=is_empty)
     """Whether the renditions of a photo with a wide gamut are in Display P3 instead of sRGB."""
-    sharpen: Annotated[float, Field(ge=0, le=1)] = Field(0, exclude_if=lambda amount: not amount)
+    sharpen: Annotated[float, Field(ge=0, le=1)] = Field(default=0, exclude_if=is_empty)
     """How much to sharpen the renditions and on-demand sizes of a photograph that is scaled down:
     0.5 looks natural, and 1 is strong. See docs/reference/presets.md."""
-    delivery: bool = Field(default=False, exclude_if=lambda delivery: not delivery)
+    delivery: bool = Field(default=False, exclude_if=is_empty)
     """Adds the rendition `delivery`, for download links: the photo at its full size, with only the
     metadata that renditions keep. It is never public. See docs/reference/presets.md."""
     metadata: MetadataParameters = MetadataParameters()
@@ -56,26 +57,24 @@ class ResizeParameters(Parameters):
     overrides it."""
     faces: Internal[Annotated[tuple[Box, ...], Field(max_length=MAX_FACES)]] = ()
     """The faces that crops show if there is no focal point."""
-    first_frame: Internal[bool] = Field(default=False, exclude_if=lambda first: not first)
+    first_frame: Internal[bool] = Field(default=False, exclude_if=is_empty)
     """Set if a rendition in the presets file says `animation = "first"`."""
     edit: Internal[EditParameter] = None
     """The photo's edit."""
-    watermark_box: Internal[Box | None] = Field(None, exclude_if=lambda box: box is None)
+    watermark_box: Internal[Box | None] = Field(default=None, exclude_if=is_none)
     """The watermark that an on-demand crop should not cut."""
-    size_of: Internal[Literal["any", "graphic"] | None] = Field(
-        None, exclude_if=lambda kind: kind is None
-    )
+    size_of: Internal[Literal["any", "graphic"] | None] = Field(default=None, exclude_if=is_none)
     """Set for an on-demand size, which needs no facts. A scaled graphic looks like a
     photograph, so the worker says if the source is one."""
-    framing: Internal[Framing | None] = Field(None, exclude_if=lambda framing: framing is None)
+    framing: Internal[Framing | None] = Field(default=None, exclude_if=is_none)
     """The recorded facts that an on-demand crop follows."""
     ratio: Internal[tuple[PositiveInt, PositiveInt] | None] = Field(
-        None, exclude_if=lambda ratio: ratio is None
+        default=None, exclude_if=is_none
     )
     """The exact aspect ratio of a public crop."""
-    framing_only: Internal[bool] = Field(default=False, exclude_if=lambda only: not only)
+    framing_only: Internal[bool] = Field(default=False, exclude_if=is_empty)
     """Make no rendition, and only find the facts that `framing` lacks."""
-    texts_from: Internal[str | None] = Field(None, exclude_if=lambda name: name is None)
+    texts_from: Internal[str | None] = Field(default=None, exclude_if=is_none)
     """The input whose metadata an on-demand size keeps, if not that of the original."""
 
     @model_validator(mode="before")

@@ -10,11 +10,12 @@ verdict comes from ``verdicts.py``.
 
 import json
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field, replace
+from copy import replace
+from dataclasses import dataclass, field
 from datetime import datetime
 from enum import Enum, auto
 from functools import partial
-from typing import Any, Final, Self
+from typing import Any, Final
 
 from photo_pipeline.domain.photo import (
     DETECT,
@@ -123,10 +124,10 @@ class Change:
             return sets
         embedded = embedded_layer(self.of_file, photo.embedded if photo else None)
         earlier_layers = photo.layers if photo else TextLayers()
-        layers = earlier_layers.model_copy(update={"embedded": embedded})
+        layers = replace(earlier_layers, embedded=embedded)
         return {**sets, **layers.shown}
 
-    def made_by(self, actor: Actor) -> Self:
+    def made_by(self, actor: Actor) -> Change:
         """Return this change with *actor* in its timeline entry."""
         return replace(self, entry=self.entry.model_copy(update=actor.entry_fields))
 
@@ -354,7 +355,7 @@ def photo_requeued(
         repeated_slots[DETECT] = _without_text(repeated_slots[DETECT])
         if photo.found:  # None if an edit has already removed the search terms
             search_terms["found"] = photo.found.model_dump(exclude={"text"})
-    repeated_slots[from_stage] = repeated_slots[from_stage].model_copy(update={"queued_at": at})
+    repeated_slots[from_stage] = replace(repeated_slots[from_stage], queued_at=at)
     moderation = verdicts.on_run(
         photo, preset, blocklist_label, reuses_detection=DETECT in reused_slots, at=at
     )

@@ -9,7 +9,7 @@ In these functions, *photo* has the results of the stage, and *earlier* is the p
 """
 
 from collections.abc import Sequence
-from dataclasses import replace
+from copy import replace
 from datetime import datetime
 
 from photo_pipeline.domain.photo import Photo
@@ -90,5 +90,5 @@ def _held(before: Moderation | None, flags: Sequence[Flag], at: datetime) -> Mod
 def _renewed(verdict: Moderation | None, photo: Photo, earlier: Photo) -> Moderation | None:
     """Let an approval cover the new watermark, so that a dismissal or an undo can bring it back."""
     if verdict and verdict.verdict is Verdict.APPROVED and verdict.version == earlier.version:
-        return verdict.model_copy(update={"version": photo.version})
+        return replace(verdict, version=photo.version)
     return verdict

@@ -8,7 +8,7 @@ hides the photo from them too.
 """
 
 from collections.abc import Collection
-from dataclasses import replace
+from copy import replace
 from datetime import datetime
 from typing import Any, NamedTuple
 
@@ -46,7 +46,7 @@ def hiding_claims(photo: Photo) -> Claims:
     if photo.hidden_by and _privacy_for(photo.hidden_by) == privacy:
         # Note it now, because stored claims may not show it after their next change.
         is_hidden_again = _was_hidden_again(photo.hidden_by)
-        return photo.hidden_by.model_copy(update={"hidden_again": is_hidden_again})
+        return replace(photo.hidden_by, hidden_again=is_hidden_again)
     return implied_claims(privacy, photo.taken_down_at or photo.created_at)
 
 
@@ -78,7 +78,7 @@ def requested_claims(photo: Photo, *, private: bool, by_owner: bool, at: datetim
     claims = hiding_claims(photo)
     if private:
         claims = claims.plus(Claim(at=at, by_owner=by_owner), at)
-        return claims.model_copy(update={"hidden_again": photo.private})
+        return replace(claims, hidden_again=photo.private)
     if by_owner and not photo.private_by_owner:
         return claims
     return Claims(changed_at=at)
@@ -92,13 +92,13 @@ def shown_to_guests(claims: Claims, *, by_owner: bool, at: datetime) -> Claims:
     is_allowed = not by_owner or _privacy_for(claims).private_by_owner
     if not is_allowed or not claims.against_guests:
         return claims
-    return claims.model_copy(update={"hidden_again": False, "shown_to_guests_at": at})
+    return replace(claims, hidden_again=False, shown_to_guests_at=at)
 
 
 def hiding_as_key(claims: Claims, jobs: Collection[JobRef]) -> Claims:
     """Turn the claims of these *jobs* into that of a key, which hides from guests as they did."""
     is_hidden = claims.hidden_again or any(each.job in jobs for each in claims.against_guests)
-    return claims.as_key(jobs).model_copy(update={"hidden_again": is_hidden})
+    return replace(claims.as_key(jobs), hidden_again=is_hidden)
 
 
 def privacy_changes(photo: Photo, claims: Claims, *, at: datetime) -> list[Change]:
@@ -107,7 +107,7 @@ def privacy_changes(photo: Photo, claims: Claims, *, at: datetime) -> list[Chang
     if claims == before or not (claims.all or photo.private):
         return []
     if _for_guests(claims) != _for_guests(before) and claims.changed_at == before.changed_at:
-        claims = claims.model_copy(update={"changed_at": at})  # it needs a recovery record
+        claims = replace(claims, changed_at=at)  # it needs a recovery record
     privacy = _privacy_for(claims)
     sets: dict[str, Any] = privacy._asdict()
     sets["hidden_by"] = claims.model_dump() if claims.all else None

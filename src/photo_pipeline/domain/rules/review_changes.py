@@ -4,7 +4,7 @@ Each requires the revision of the photo, so the first of two concurrent decision
 pending in the outbox.
 """
 
-from dataclasses import replace
+from copy import replace
 from datetime import datetime
 from typing import Any
 
@@ -71,7 +71,7 @@ def photo_judged(
         closed_reports=photo.report_count or None,
         replaced=replaced or Replaced(moderation=verdicts.replaced_by_decision(photo, at)),
     )
-    judged_version = moderation.model_copy(update={"version": photo.version})
+    judged_version = replace(moderation, version=photo.version)
     sets = _verdict_fields(judged_version, still_open=Reports())
     if is_approval and photo.last_edit and not verdicts.without_hold(photo, at).holds(ORIGINAL):
         # The approval of a crop would otherwise withhold an original that was served.

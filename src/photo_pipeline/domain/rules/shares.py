@@ -5,7 +5,7 @@ rule as a query. ``Photo.access`` still decides about each picture.
 """
 
 from datetime import datetime
-from typing import Final
+from typing import Annotated, Final
 
 from pydantic import BaseModel, Field
 
@@ -25,7 +25,7 @@ _SHOWN: Final = (Access.PUBLIC, Access.SIGNED)
 class Share(BaseModel, frozen=True, populate_by_name=True):
     """A stored share. Its ``id`` is a hash of its token, so the id opens nothing."""
 
-    id: str = Field(alias="_id")
+    id: Annotated[str, Field(alias="_id")]
     owner: str
     folder: str  # exactly this folder, without its subfolders
     view: str  # one of SHARE_VIEWS

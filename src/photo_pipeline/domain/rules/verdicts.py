@@ -9,6 +9,7 @@ A *blocklist_label* is the label of the blocklist entry that the photo matches, 
 """
 
 from collections.abc import Mapping, Sequence
+from copy import replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -73,12 +74,12 @@ def on_run(
     if initial is None:
         return None
     if reuses_detection:  # detection will not run again, so judge its earlier results now
-        facts = _findings(photo.model_copy(update={"preset": preset}))
+        facts = _findings(replace(photo, preset=preset))
         return after_detection(
             initial, facts, at, moves=photo.shows_frames, blocklist_label=blocklist_label
         )
     if photo.moderation and blocklist_label is None and _stays_passed(photo, preset):
-        return photo.moderation.model_copy(update={"gate": preset.gate})
+        return replace(photo.moderation, gate=preset.gate)
     return initial
 
 
@@ -176,7 +177,7 @@ def on_uncovering(before: Moderation | None, gate: Gate, at: datetime) -> Modera
     if before.verdict in (Verdict.REJECTED, Verdict.BLOCKED) or blocklist_label_of(before):
         return before
     # A dismissal of the reports must not end this hold.
-    return for_review(before, _UNCOVERED, at).model_copy(update={"held_by_report": False})
+    return replace(for_review(before, _UNCOVERED, at), held_by_report=False)
 
 
 def was_uncovered(photo: Photo) -> bool:
@@ -197,7 +198,7 @@ def on_new_frames(before: Moderation | None, at: datetime) -> Moderation | None:
     """Return the verdict when an animation that had only stills gets a rendition with frames."""
     if before and (before.released or _is_held_only_by_report(before)):
         # A dismissal of the reports must not end this hold.
-        return for_review(before, ANIMATION, at).model_copy(update={"held_by_report": False})
+        return replace(for_review(before, ANIMATION, at), held_by_report=False)
     return before
 
 
@@ -233,10 +234,10 @@ def on_dismissal(photo: Photo, at: datetime) -> Moderation | None:
     if not held.held_by_report:  # detection holds it
         return held
     if blocklist_label_of(held):
-        return held.model_copy(update={"held_by_report": False})
+        return replace(held, held_by_report=False)
     if earlier and earlier.verdict is Verdict.APPROVED:
         return on_edit(earlier, at)
-    unheld = photo.model_copy(update={"moderation": _without_report(photo, held, at)})
+    unheld = replace(photo, moderation=_without_report(photo, held, at))
     return _with_blocklist(unheld, mentioned_label(held), at)
 
 
@@ -252,7 +253,7 @@ def _without_report(photo: Photo, held: Moderation, at: datetime) -> Moderation 
     if _awaits_detection(photo):
         return pending
     detected = judged(pending, _findings(photo), at, moves=photo.shows_frames)
-    is_unchanged = earlier is not None and detected == earlier.model_copy(update={"at": at})
+    is_unchanged = earlier is not None and detected == replace(earlier, at=at)
     return earlier if is_unchanged else detected
 
 
@@ -288,7 +289,7 @@ def replaced_by_decision(photo: Photo, at: datetime) -> Moderation:
     The hold of a report is left out, because the undo reopens that report.
     """
     replaced = on_dismissal(photo, at) or Moderation(gate=Gate.OFF, verdict=Verdict.PASSED)
-    return replaced.model_copy(update={"score": None, "band": None, "flags": ()})
+    return replace(replaced, score=None, band=None, flags=())
 
 
 def replaced_by_recovery(photo: Photo, at: datetime) -> Moderation:
@@ -320,7 +321,7 @@ def on_undo(photo: Photo, blocklist_label: str | None, at: datetime) -> Moderati
         return restored
     detected = on_withdrawal(photo, blocklist_label, at)
     if needs_moderator(replaced) and not needs_moderator(detected):
-        return restored.model_copy(update={"at": at})
+        return replace(restored, at=at)
     if replaced.verdict is Verdict.PENDING and detected.released:  # it was not public before
         return for_review(restored, _DECIDED_EARLY, at)
     return detected
@@ -386,7 +387,7 @@ def _without_decision(photo: Photo, blocklist_label: str | None, at: datetime) -
         before.gate is Gate.OFF and not is_blocklisted and not _has_findings(before)
     )
     if only_decision_held_it:
-        return detected.model_copy(update={"verdict": Verdict.PASSED, "reason": None, "flags": ()})
+        return replace(detected, verdict=Verdict.PASSED, reason=None, flags=())
 
     had_other_flags = before.flags not in ((), detected.flags)
     flagged_by_earlier_run = had_other_flags or before.band not in (None, detected.band)
@@ -454,7 +455,7 @@ def _stays_held(moderation: Moderation | None, blocklist_label: str | None) -> b
 
 def without_hold(photo: Photo, at: datetime) -> Photo:
     """Return *photo* with the verdict that a dismissal of its reports would give it."""
-    return photo.model_copy(update={"moderation": on_dismissal(photo, at)})
+    return replace(photo, moderation=on_dismissal(photo, at))
 
 
 def is_pending(photo: Photo) -> bool:

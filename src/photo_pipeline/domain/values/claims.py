@@ -8,10 +8,13 @@ photo. So the order of the requests decides, whichever job is faster.
 """
 
 from collections.abc import Collection
+from copy import replace
 from datetime import datetime
-from typing import Final, Self
+from typing import Final
 
 from pydantic import BaseModel, Field
+
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 
 OWNER: Final = "owner"
 KEY: Final = "key"
@@ -64,9 +67,9 @@ class Claims(BaseModel, frozen=True, extra="ignore"):
 
     all: tuple[Claim, ...] = ()
     changed_at: datetime
-    hidden_again: bool = Field(default=False, exclude_if=lambda again: not again)
+    hidden_again: bool = Field(default=False, exclude_if=is_empty)
     """A request has hidden the photo although it was private. Stored claims may not say so."""
-    shown_to_guests_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    shown_to_guests_at: datetime | None = Field(default=None, exclude_if=is_none)
     """The claims up to this time keep the photo private, but not from guests."""
 
     @property
@@ -91,7 +94,7 @@ class Claims(BaseModel, frozen=True, extra="ignore"):
     def _is_repetition(self, claim: Claim) -> bool:
         return any(each.is_repeated_by(claim) for each in self.all)
 
-    def plus(self, claim: Claim, at: datetime) -> Self:
+    def plus(self, claim: Claim, at: datetime) -> Claims:
         """Add *claim*, in place of its party's earlier claim. *at* is the time of the change."""
         if any(each.is_from_party_of(claim) and each.at >= claim.at for each in self.all):
             return self
@@ -104,13 +107,13 @@ class Claims(BaseModel, frozen=True, extra="ignore"):
                 return self.plus(Claim(at=claim.at), at)  # no undo removes the claim of a key
         return self._with([*others, claim], at)
 
-    def without_earlier(self, requested_at: datetime, at: datetime) -> Self:
+    def without_earlier(self, requested_at: datetime, at: datetime) -> Claims:
         """Remove the claims that a request from the time *requested_at* overrides."""
         return self._with([each for each in self.all if each.at > requested_at], at)
 
     def without_job(
         self, job_id: int, requested_at: datetime, at: datetime, *, intended: Claim | None = None
-    ) -> Self:
+    ) -> Claims:
         """Remove the claim of a job, and those of its repetitions up to *requested_at*.
 
         *intended* is the claim of a job that may have been stopped before it reached the photo.
@@ -125,7 +128,7 @@ class Claims(BaseModel, frozen=True, extra="ignore"):
 
         return self._with([each for each in self.all if not is_undone(each)], at)
 
-    def as_key(self, jobs: Collection[JobRef]) -> Self:
+    def as_key(self, jobs: Collection[JobRef]) -> Claims:
         """Turn the claims of these *jobs* into that of a key, which no undo removes."""
         claims = self._with([each for each in self.all if each.job not in jobs], self.changed_at)
         for claim in self.all:
@@ -133,12 +136,12 @@ class Claims(BaseModel, frozen=True, extra="ignore"):
                 claims = claims.plus(Claim(at=claim.at), self.changed_at)
         return claims
 
-    def _with(self, claims: list[Claim], at: datetime) -> Self:
+    def _with(self, claims: list[Claim], at: datetime) -> Claims:
         oldest_first = tuple(sorted(claims, key=lambda each: each.at))
-        changed = self.model_copy(update={"all": oldest_first})
+        changed = replace(self, all=oldest_first)
         if set(changed.parties) == set(self.parties):
             return changed
-        return changed.model_copy(update={"changed_at": at})
+        return replace(changed, changed_at=at)
 
 
 def only(claim: Claim, at: datetime) -> Claims:

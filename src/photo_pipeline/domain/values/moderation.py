@@ -12,6 +12,7 @@ the entry that the photo matches, or None if it matches no entry.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from copy import replace
 from datetime import datetime
 from enum import StrEnum
 from typing import Any, Final, Literal
@@ -19,6 +20,7 @@ from typing import Any, Final, Literal
 from pydantic import BaseModel, Field, model_validator
 
 from photo_pipeline.domain.values.facts.detect import FLAGS, PAGES, UNSAFE, DetectFacts, ReportName
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 
 
 class Gate(StrEnum):
@@ -96,44 +98,48 @@ class Moderation(BaseModel, frozen=True, extra="ignore"):
     """The verdict on a photo, with its reason and time."""
 
     gate: Gate = Field(description="The gate of the photo's preset.")
-    verdict: Verdict = Field(Verdict.PENDING, description="Whether the photo may be served.")
-    score: float | None = Field(
-        None, description="The unsafe score, from 0 to 1. Null if detection has not run."
+    verdict: Verdict = Field(
+        default=Verdict.PENDING, description="Whether the photo may be served."
     )
-    band: str | None = Field(None, description="The band of that score: `ok`, `review` or `block`.")
-    reason: str | None = Field(None, description="Why the photo got this verdict.")
+    score: float | None = Field(
+        default=None, description="The unsafe score, from 0 to 1. Null if detection has not run."
+    )
+    band: str | None = Field(
+        default=None, description="The band of that score: `ok`, `review` or `block`."
+    )
+    reason: str | None = Field(default=None, description="Why the photo got this verdict.")
     statement: str | None = Field(
-        None,
-        exclude_if=lambda statement: statement is None,
+        default=None,
+        exclude_if=is_none,
         description="What the moderator has written for the owner. It is plain text, so escape it "
         "in HTML. Missing if there is none.",
     )
-    by: str | None = Field(None, description="The moderator, or null if none has decided.")
-    at: datetime | None = Field(None, description="When the verdict was given.")
+    by: str | None = Field(default=None, description="The moderator, or null if none has decided.")
+    at: datetime | None = Field(default=None, description="When the verdict was given.")
     flags: tuple[Flag, ...] = Field(
-        (),
-        exclude_if=lambda flags: not flags,
+        default=(),
+        exclude_if=is_empty,
         description="Why the gate held the photo. Missing if there are none.",
     )
     blocklist_label: str | None = Field(
-        None,
-        exclude_if=lambda label: label is None,
+        default=None,
+        exclude_if=is_none,
         description="The label of the blocklist entry that caused this verdict. Missing otherwise.",
     )
     held_by_report: bool = Field(
         default=False,
-        exclude_if=lambda held: not held,
+        exclude_if=is_empty,
         description="True if a report with `hold` has caused this verdict. Missing otherwise.",
     )
     incomplete: bool = Field(
         default=False,
-        exclude_if=lambda incomplete: not incomplete,
+        exclude_if=is_empty,
         description="True if the photo is held only because a check could not run, so that a later "
         "run can pass it. Missing otherwise.",
     )
     version: str | None = Field(
-        None,
-        exclude_if=lambda version: version is None,
+        default=None,
+        exclude_if=is_none,
         description="What the decision applies to: a hash of the original, the edit, and the texts "
         "and logo that users put into the watermark. Missing unless a moderator has decided.",
     )
@@ -181,14 +187,14 @@ def awaiting(
         if before.verdict in BY_A_PERSON:
             if loses_gate:  # a rejected photo keeps its gate, in case the rejection is withdrawn
                 return None if before.released else before
-            return before.model_copy(update={"gate": gate})
+            return replace(before, gate=gate)
         if has_left_blocklist(before, blocklist_label) and before.held_by_report:
             # The blocklist no longer holds the photo, but the report still does.
             before = after_hold(Moderation(gate=before.gate), at)
         if loses_gate and only_lacks_check(before):
             before = Moderation(gate=before.gate)  # detection has not passed it
         if before.verdict in WAITING and not has_left_blocklist(before, blocklist_label):
-            still_waiting = before if loses_gate else before.model_copy(update={"gate": gate})
+            still_waiting = before if loses_gate else replace(before, gate=gate)
             return (
                 still_waiting
                 if blocklist_label is None
@@ -211,18 +217,18 @@ def after_hold(before: Moderation | None, at: datetime | None) -> Moderation:
         before = Moderation(gate=Gate.OFF)
     if only_lacks_check(before):
         # Drop the band, from which a dismissal would conclude that the photo has passed.
-        before = before.model_copy(update={"verdict": Verdict.PENDING, "score": None, "band": None})
+        before = replace(before, verdict=Verdict.PENDING, score=None, band=None)
     if before.released or before.verdict is Verdict.PENDING:
-        return for_review(before, _REPORTED, at).model_copy(update={"held_by_report": True})
+        return replace(for_review(before, _REPORTED, at), held_by_report=True)
     if blocklist_label_of(before) and not before.held_by_report:
         # Record the report too, so that the photo stays held if its blocklist entry is removed.
-        return before.model_copy(update={"held_by_report": True, "at": at})
+        return replace(before, held_by_report=True, at=at)
     return before
 
 
 def after_texts(before: Moderation, flags: Sequence[Flag], at: datetime) -> Moderation:
     """Return the verdict when new texts raise *flags*; it overrides an approval."""
-    flagged = before.model_copy(update={"flags": _merged_flags(before.flags, flags)})
+    flagged = replace(before, flags=_merged_flags(before.flags, flags))
     if before.verdict in (Verdict.REJECTED, Verdict.BLOCKED) or blocklist_label_of(before):
         return flagged
     reason = "; ".join(_flag_reasons(flags, DetectFacts({})))
@@ -234,7 +240,7 @@ def after_texts(before: Moderation, flags: Sequence[Flag], at: datetime) -> Mode
         )
         reason = f"{other_reason}; {reason}{separator}{similar_label}"
     # A dismissal of the reports must not end this hold.
-    return for_review(flagged, reason, at).model_copy(update={"held_by_report": False})
+    return replace(for_review(flagged, reason, at), held_by_report=False)
 
 
 def with_flags(facts: Mapping[str, Any], flags: Sequence[Flag]) -> Mapping[str, Any]:
@@ -297,7 +303,7 @@ def _still_waiting(before: Moderation, detected: Moderation) -> Moderation:
     if before.held_by_report and before.gate is not Gate.OFF:
         # A dismissal must know whether the photo has passed, even if it loses its gate first.
         passed = detected if detected.released else Moderation(gate=before.gate)
-        return before.model_copy(update={"score": passed.score, "band": passed.band})
+        return replace(before, score=passed.score, band=passed.band)
     return before
 
 
@@ -396,7 +402,7 @@ def _flag_reasons(flags: Sequence[Flag], detection: DetectFacts) -> Iterator[str
 
 def _held_by_blocklist(before: Moderation, label: str, at: datetime | None) -> Moderation:
     """Return the verdict on a photo that matches a blocklist entry with this *label*."""
-    before = before.model_copy(update={"incomplete": False})
+    before = replace(before, incomplete=False)
     verdict = Verdict.BLOCKED
     reason = f"{_KNOWN}{label}"
     if isinstance(label, DoubtfulLabel):
@@ -405,7 +411,7 @@ def _held_by_blocklist(before: Moderation, label: str, at: datetime | None) -> M
         if _waits_for_another_reason(before):
             # Only mention the entry, so that removing it does not release the photo.
             other_reason, _, _ = (before.reason or FLAGGED).partition(f"; {_SIMILAR}")
-            return before.model_copy(update={"reason": f"{other_reason}; {reason}"})
+            return replace(before, reason=f"{other_reason}; {reason}")
     update = {"verdict": verdict, "reason": reason, "blocklist_label": str(label), "at": at}
     return before.model_copy(update=update)
 

@@ -91,9 +91,9 @@ class QuotaHold(BaseModel, frozen=True):
 class StoredOwner(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     """An owner's profile, quotas and usage. ``logo`` is an untrusted, undecoded PNG file."""
 
-    id: str = Field(alias="_id")
+    id: Annotated[str, Field(alias="_id")]
     name: str | None = None
-    logo: bytes | None = Field(None, repr=False)
+    logo: bytes | None = Field(default=None, repr=False)
     max_photos: int | None = None
     max_bytes: int | None = None
     max_per_day: int | None = None

@@ -76,7 +76,7 @@ class Origin(BaseModel, frozen=True, extra="ignore"):
         description="The code of IPTC's digital source type, such as `trainedAlgorithmicMedia`."
     )
     ai: bool = Field(description="Whether generative AI made or changed the photo.")
-    ai_system: str | None = Field(None, description="The AI system, if the file names it.")
+    ai_system: str | None = Field(default=None, description="The AI system, if the file names it.")
     told_by: ToldBy = Field(
         description="Where the file says so: in its XMP, or in its Content Credentials."
     )

@@ -3,9 +3,10 @@
 from collections.abc import Mapping
 from typing import Final
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.values.pictures.content_credentials import CredentialsReceipt
+from photo_pipeline.runtime.omitted_fields import is_none
 
 MIN_SSIM: Final = 0.75
 MAX_COLOUR_DIFFERENCE: Final = 5.0
@@ -18,15 +19,12 @@ break a limit. Wide-gamut colours that are misread as sRGB differ by only 1 to 4
 profile is checked separately."""
 
 
-class _Receipt(BaseModel):
-    model_config = ConfigDict(frozen=True)
-
-
-class PrivacyReceipt(_Receipt):
+class PrivacyReceipt(BaseModel, frozen=True):
     """Which metadata was removed and which was kept."""
 
     removed: tuple[str, ...] = Field(
-        (), description="The groups of metadata that the source has and the rendition lacks."
+        default=(),
+        description="The groups of metadata that the source has and the rendition lacks.",
     )
     kept: Mapping[str, str] = Field(
         default_factory=dict, description="The rendition's metadata fields and values."
@@ -37,7 +35,7 @@ class PrivacyReceipt(_Receipt):
     )
 
 
-class FidelityReceipt(_Receipt):
+class FidelityReceipt(BaseModel, frozen=True):
     """How similar the rendition is to its upright, colour-managed source, at a small size."""
 
     ssim: float | None = Field(
@@ -69,14 +67,14 @@ UNLIKE: Final = FidelityReceipt(ssim=-1.0, colour_difference=100.0)
 """The receipt of a rendition that cannot be decoded, or has the wrong aspect ratio or gamut."""
 
 
-class Receipt(_Receipt):
+class Receipt(BaseModel, frozen=True):
     """The result of checking a rendition after it was written."""
 
     privacy: PrivacyReceipt = Field(description="The check of its metadata.")
     fidelity: FidelityReceipt = Field(description="The check of its pixels.")
     credentials: CredentialsReceipt | None = Field(
-        None,
-        exclude_if=lambda signed: signed is None,
+        default=None,
+        exclude_if=is_none,
         description="Its C2PA manifest. Missing if it is not signed.",
     )
 

@@ -8,7 +8,7 @@ validator is derived from a model's own, and runs only when that has refused the
 from enum import StrEnum
 from functools import cache, partial
 from numbers import Real
-from typing import Any, ClassVar, Final, Self
+from typing import Any, ClassVar, Final, Self, override
 
 from pydantic import BaseModel, ValidationError
 from pydantic_core import SchemaValidator, core_schema
@@ -18,7 +18,7 @@ _UNKNOWN_CONTENT: Final = frozenset({"enum", "literal_error", "extra_forbidden"}
 _Validate = core_schema.ValidatorFunctionWrapHandler
 
 
-class TolerantModel(BaseModel):
+class TolerantModel(BaseModel, frozen=True):
     """A response or a message. Parsing keeps the unknown values of enumerations, at any depth.
 
     The constructor refuses them. A Literal with one value, such as the version of a message format,
@@ -28,6 +28,7 @@ class TolerantModel(BaseModel):
     tolerant: ClassVar[bool] = True
 
     @classmethod
+    @override
     def model_validate(cls, obj: Any, **options: Any) -> Self:
         try:
             return super().model_validate(obj, **options)
@@ -38,6 +39,7 @@ class TolerantModel(BaseModel):
         return parsed
 
     @classmethod
+    @override
     def model_validate_json(cls, json_data: str | bytes | bytearray, **options: Any) -> Self:
         try:
             return super().model_validate_json(json_data, **options)

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 from hashlib import sha256
-from typing import Any, Final
+from typing import Any, Final, NotRequired, TypedDict, cast
 
 TRACEPARENT: Final = re.compile(r"00-(?!0{32})[0-9a-f]{32}-(?!0{16})[0-9a-f]{16}-[0-9a-f]{2}")
 
@@ -16,6 +16,13 @@ TRACE_HEADERS: Final = ("traceparent", "tracestate")
 _KEY: Final = r"[a-z0-9][a-z0-9_*/@-]{0,255}"
 _VALUE: Final = r"[ -+\--<>-~]{0,255}[!-+\--<>-~]"  # printable ASCII without "," and "="
 TRACESTATE: Final = re.compile(rf"{_KEY}={_VALUE}(,{_KEY}={_VALUE}){{0,31}}")
+
+
+class TraceHeaders(TypedDict):
+    """The headers of a trace; an empty ``tracestate`` is omitted."""
+
+    traceparent: str
+    tracestate: NotRequired[str]
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,9 +36,9 @@ class Trace:
     def trace_id(self) -> str:
         return self.traceparent.split("-")[1]
 
-    def headers(self) -> dict[str, str]:
+    def headers(self) -> TraceHeaders:
         """Return the headers that propagate the trace over HTTP or AMQP."""
-        headers = {"traceparent": self.traceparent}
+        headers = TraceHeaders(traceparent=self.traceparent)
         if self.tracestate:
             headers["tracestate"] = self.tracestate
         return headers
@@ -75,7 +82,7 @@ def tracing(trace: Trace) -> Iterator[None]:
 def trace_headers() -> dict[str, str]:
     """Return the headers of the current trace, to pass them on to other systems."""
     trace = _current.get()
-    return trace.headers() if trace else {}
+    return cast("dict[str, str]", trace.headers()) if trace else {}
 
 
 def current_trace() -> str | None:

@@ -18,18 +18,18 @@ Box = Annotated[
 ]
 
 
-class _Result(TolerantModel):
-    model_config = ConfigDict(frozen=True, extra="allow")
+class _Result(TolerantModel, frozen=True):
+    model_config = ConfigDict(extra="allow")
 
 
-class RulePoint(_Result):
+class RulePoint(_Result, frozen=True):
     """Where a rule matches best. It marks roughly the right place, and is not an outline."""
 
     x: float = Field(description="From the left edge, as a fraction of the displayed picture.")
     y: float = Field(description="From the top edge, as a fraction of the displayed picture.")
 
 
-class DetectedName(_Result):
+class DetectedName(_Result, frozen=True):
     """A tag, label, group or rule that applies to the photo."""
 
     name: str = Field(description="The name, such as `dog`.")
@@ -38,13 +38,13 @@ class DetectedName(_Result):
         default=False, description="True for a tag that names a thing beside the subject."
     )
     point: RulePoint | None = Field(
-        None,
+        default=None,
         description="Where a rule matches, if `detect.rule_detail` is `parts` or `tiles`. Missing "
         "if only a tag or another view meets the rule.",
     )
 
 
-class DetectedFace(_Result):
+class DetectedFace(_Result, frozen=True):
     """A face."""
 
     box: Box
@@ -54,14 +54,14 @@ class DetectedFace(_Result):
     )
 
 
-class DetectedPlate(_Result):
+class DetectedPlate(_Result, frozen=True):
     """A patch that covers a licence plate. One plate may have several. No number is stored."""
 
     box: Box
     score: Score
 
 
-class DetectedObject(_Result):
+class DetectedObject(_Result, frozen=True):
     """An object that the operator's own model has found."""
 
     label: str = Field(description="The name of the object's class.")
@@ -69,7 +69,7 @@ class DetectedObject(_Result):
     box: Box
 
 
-class DetectedCode(_Result):
+class DetectedCode(_Result, frozen=True):
     """A QR code or barcode. Its text comes from the uploader: do not trust it."""
 
     format: str = Field(examples=["qr_code"], description="The kind of code, such as `qr_code`.")
@@ -77,31 +77,31 @@ class DetectedCode(_Result):
     box: Box
 
 
-class DetectedText(_Result):
+class DetectedText(_Result, frozen=True):
     """A line of text in the picture. It comes from the uploader: do not trust it."""
 
     text: str = Field(description="What was read.")
-    score: float | None = Field(None, description="From 0 to 1. End users do not see it.")
+    score: float | None = Field(default=None, description="From 0 to 1. End users do not see it.")
     box: Box
     flags: list[str] = Field(
         default_factory=list, description="The names of the flags that this line raises."
     )
     view: str | None = Field(
-        None, description="The view that `box` refers to. Missing for the ordinary picture."
+        default=None, description="The view that `box` refers to. Missing for the ordinary picture."
     )
 
 
-class FlaggedLine(_Result):
+class FlaggedLine(_Result, frozen=True):
     """A line of text that raises a flag, without its text."""
 
     box: Box
     flags: list[str] = Field(description="The names of the flags that this line raises.")
     view: str | None = Field(
-        None, description="The view that `box` refers to. Missing for the ordinary picture."
+        default=None, description="The view that `box` refers to. Missing for the ordinary picture."
     )
 
 
-class UnsafeScore(_Result):
+class UnsafeScore(_Result, frozen=True):
     """How likely the photo is pornographic, in its worst view."""
 
     score: Score
@@ -109,19 +109,19 @@ class UnsafeScore(_Result):
         description="The range that the score is in, according to the preset's thresholds."
     )
     view: str | None = Field(
-        None, description="The view with that score. Missing for the ordinary picture."
+        default=None, description="The view with that score. Missing for the ordinary picture."
     )
 
 
-class DetectedView(_Result):
+class DetectedView(_Result, frozen=True):
     """Another picture that the file can show, such as a frame of an animation."""
 
     name: str = Field(description="Which view this is.")
     dct_hash: str = Field(description="The view's perceptual hash.")
-    unsafe: Score | None = Field(None, description="The view's unsafe score, from 0 to 1.")
+    unsafe: Score | None = Field(default=None, description="The view's unsafe score, from 0 to 1.")
 
 
-class DominantColour(_Result):
+class DominantColour(_Result, frozen=True):
     """A colour, and the share of the picture that has it."""
 
     hex: str = Field(description="The colour, such as `#c3c5c9`.")
@@ -129,14 +129,14 @@ class DominantColour(_Result):
     name: str = Field(description="Its everyday name, such as `grey`.")
 
 
-class Sharpness(_Result):
+class Sharpness(_Result, frozen=True):
     """How sharp the photo is."""
 
     variance_of_laplacian: float = Field(description="Higher values mean sharper edges.")
     verdict: Literal["sharp", "soft", "blurred"] = Field(description="A one-word rating.")
 
 
-class Exposure(_Result):
+class Exposure(_Result, frozen=True):
     """How bright the photo is."""
 
     mean: float = Field(description="The mean luma, from 0 to 1.")
@@ -145,27 +145,29 @@ class Exposure(_Result):
     verdict: Literal["under", "normal", "over"] = Field(description="A one-word rating.")
 
 
-class PerceptualHash(_Result):
+class PerceptualHash(_Result, frozen=True):
     """A hash that is similar for similar pictures."""
 
     algorithm: str = Field(description="The algorithm, such as `phash64`.")
     value: str = Field(description="The hash in hexadecimal digits.")
 
 
-class DetectorReport(_Result):
+class DetectorReport(_Result, frozen=True):
     """Whether a detector has run, and with which model."""
 
     status: Literal["run", "not_run", "failed"] = Field(description="Whether the detector ran.")
-    reason: str | None = Field(None, description="Why it did not run, or failed.")
-    version: int | None = Field(None, description="The version of the detector.")
-    model: str | None = Field(None, description="The name of its model. Only `unsafe` has one.")
-    model_sha256: str | None = Field(None, description="The SHA-256 of its model.")
+    reason: str | None = Field(default=None, description="Why it did not run, or failed.")
+    version: int | None = Field(default=None, description="The version of the detector.")
+    model: str | None = Field(
+        default=None, description="The name of its model. Only `unsafe` has one."
+    )
+    model_sha256: str | None = Field(default=None, description="The SHA-256 of its model.")
     thresholds: dict[str, float] = Field(
         default_factory=dict, description="The lowest scores that it reported."
     )
 
 
-class Detection(_Result):
+class Detection(_Result, frozen=True):
     """What the photo shows. A field is missing if its detector has not run; others may be added."""
 
     tags: list[DetectedName] = Field(
@@ -198,9 +200,9 @@ class Detection(_Result):
         description="The rules, codes and texts for which a gate holds the photo.",
     )
     extra_tags_missing: str | None = Field(
-        None, description="Why the preset's `extra_tags` were not checked."
+        default=None, description="Why the preset's `extra_tags` were not checked."
     )
-    unsafe: UnsafeScore | None = Field(None, description="The score for unsafe content.")
+    unsafe: UnsafeScore | None = Field(default=None, description="The score for unsafe content.")
     views: list[DetectedView] = Field(
         default_factory=list, description="The other views that were checked."
     )
@@ -213,12 +215,12 @@ class Detection(_Result):
         "doubtful spots get a patch too, above all in crowds.",
     )
     colours: list[DominantColour] = Field(default_factory=list, description="The dominant colours.")
-    sharpness: Sharpness | None = Field(None, description="How sharp the photo is.")
-    exposure: Exposure | None = Field(None, description="How bright the photo is.")
+    sharpness: Sharpness | None = Field(default=None, description="How sharp the photo is.")
+    exposure: Exposure | None = Field(default=None, description="How bright the photo is.")
     perceptual_hash: PerceptualHash | None = Field(
-        None, description="The hash for finding duplicates."
+        default=None, description="The hash for finding duplicates."
     )
-    dct_hash: PerceptualHash | None = Field(None, description="The hash for the blocklist.")
+    dct_hash: PerceptualHash | None = Field(default=None, description="The hash for the blocklist.")
     detectors: dict[str, DetectorReport] = Field(
         default_factory=dict, description="A report from each detector, by name."
     )

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from copy import replace
 from datetime import datetime
 from hashlib import sha256
 from typing import Annotated, Any, Final
@@ -76,6 +77,7 @@ from photo_pipeline.domain.values.tolerant_model import TolerantModel
 from photo_pipeline.domain.views import reports as report_views
 from photo_pipeline.domain.views.detection import DetectionFacts
 from photo_pipeline.errors import UnexpectedError
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 from photo_pipeline.runtime.urls.public_url import UNKNOWN, PublicUrl
 from photo_pipeline.runtime.urls.signed_urls import without_signatures
 
@@ -160,12 +162,12 @@ _VERSION_CHARACTERS: Final = 16  # 64 bits are enough to distinguish the few run
 _SORTED_JSON: Final = json.JSONEncoder(sort_keys=True)  # json.dumps would make one for each call
 
 
-class _Document(TolerantModel):
+class _Document(TolerantModel, frozen=True):
     # Internal fields of a photo and its parts are ignored.
-    model_config = ConfigDict(frozen=True, extra="ignore")
+    model_config = ConfigDict(extra="ignore")
 
 
-class StageDocument(_Document):
+class StageDocument(_Document, frozen=True):
     """The progress of the photo in one stage."""
 
     name: str = Field(description="The name of the stage, such as `resize`.")
@@ -183,14 +185,14 @@ class StageDocument(_Document):
     error: StageError | None = Field(description="Why the last attempt failed, or null.")
 
 
-class CredentialsDocument(_Document):
+class CredentialsDocument(_Document, frozen=True):
     """Content Credentials (C2PA): a signed manifest that says what was done to the photo."""
 
     kind: Kind = Field(description="Whether the manifest is embedded or a sidecar file.")
     url: str | None = Field(description="The URL of a sidecar manifest.")
 
 
-class RenditionDocument(_Document):
+class RenditionDocument(_Document, frozen=True):
     """A picture that a stage has made from the photo."""
 
     name: str = Field(description="The name in the preset, such as `1280`.")
@@ -204,20 +206,20 @@ class RenditionDocument(_Document):
     url: str = Field(description="The URL of the file. Its `v` changes with the content.")
     reserved: bool = Field(
         default=False,
-        exclude_if=lambda reserved: not reserved,
+        exclude_if=is_empty,
         description=(
             "True if the preset keeps this rendition from the public, because it has no "
             "watermark or shows faces. Do not publish its `url`. Missing otherwise."
         ),
     )
     credentials: CredentialsDocument | None = Field(
-        None,
-        exclude_if=lambda signed: signed is None,
+        default=None,
+        exclude_if=is_none,
         description="Missing if the rendition is not signed.",
     )
 
 
-class CertifiedDocument(RenditionDocument):
+class CertifiedDocument(RenditionDocument, frozen=True):
     """A rendition with the result of checking it after it was written."""
 
     receipt: Receipt | None = Field(
@@ -225,29 +227,31 @@ class CertifiedDocument(RenditionDocument):
     )
 
 
-class TimelineDocument(_Document):
+class TimelineDocument(_Document, frozen=True):
     """One change of the photo; each increments the revision."""
 
     revision: int = Field(description="The photo's revision after the change.")
     at: datetime = Field(description="When the change happened.")
     type: EventType = Field(description="What happened.")
-    stage: str | None = Field(None, description="The stage that the change concerns.")
-    attempt: int | None = Field(None, description="The number of the attempt, from 1.")
-    worker: str | None = Field(None, description="The worker that ran the attempt.")
-    error: StageError | None = Field(None, description="Why the attempt or the photo failed.")
-    by: str | None = Field(None, description=BY_MEANS)
-    key_id: str | None = Field(None, description=KEY_ID_MEANS)
-    by_owner: bool | None = Field(None, description=BY_OWNER_MEANS)
-    job: JobId | None = Field(None, description=JOB_MEANS)
-    reason: str | None = Field(None, description="The reason for a decision or a report.")
-    statement: str | None = Field(None, description="A decision's statement for the owner.")
+    stage: str | None = Field(default=None, description="The stage that the change concerns.")
+    attempt: int | None = Field(default=None, description="The number of the attempt, from 1.")
+    worker: str | None = Field(default=None, description="The worker that ran the attempt.")
+    error: StageError | None = Field(
+        default=None, description="Why the attempt or the photo failed."
+    )
+    by: str | None = Field(default=None, description=BY_MEANS)
+    key_id: str | None = Field(default=None, description=KEY_ID_MEANS)
+    by_owner: bool | None = Field(default=None, description=BY_OWNER_MEANS)
+    job: JobId | None = Field(default=None, description=JOB_MEANS)
+    reason: str | None = Field(default=None, description="The reason for a decision or a report.")
+    statement: str | None = Field(default=None, description="A decision's statement for the owner.")
 
     @model_serializer(mode="wrap")
     def _without_nulls(self, serialize: SerializerFunctionWrapHandler) -> dict[str, Any]:
         return {name: value for name, value in serialize(self).items() if value is not None}
 
 
-class LinksDocument(_Document):
+class LinksDocument(_Document, frozen=True):
     """Related resources: absolute URLs if the service knows its public URL, else paths."""
 
     self: str = Field(description="The status document.")
@@ -255,22 +259,22 @@ class LinksDocument(_Document):
     duplicates: str = Field(description="The list of the photo's duplicates.")
     original: str | None = Field(description="The uploaded file. Null if it must not be served.")
     thumbnail: str | None = Field(
-        None,
-        exclude_if=lambda url: url is None,
+        default=None,
+        exclude_if=is_none,
         description="A small picture of a photo in the trash, for whoever may restore it. Missing "
         "outside the trash, and if every rendition is withheld or held.",
     )
     owner_may_restore: SkipJsonSchema[bool] = Field(default=False, exclude=True)
 
 
-class StatusDocument(_Document):
+class StatusDocument(_Document, frozen=True):
     """Everything about one photo. Times are in UTC (RFC 3339), sizes in displayed pixels."""
 
     id: str = Field(description="The photo's id, a UUID.")
     status: PhotoStatus = Field(description="How far processing has come.")
     waits_for: str | None = Field(
-        None,
-        exclude_if=lambda text: text is None,
+        default=None,
+        exclude_if=is_none,
         description=(
             "The text `other photos` while an upload waits for its turn: behind earlier uploads of "
             "its owner or batch, or because it has `background=true`."
@@ -278,10 +282,10 @@ class StatusDocument(_Document):
     )
     revision: int = Field(description="A counter that every change increments.")
     filename: str = Field(description="The name of the uploaded file.")
-    folder: str | None = Field(None, description=FOLDER_MEANS)
-    owner: str | None = Field(None, description=OWNER_MEANS)
-    uploaded_by: str | None = Field(None, description=UPLOADED_BY_MEANS)
-    batch: str | None = Field(None, description=BATCH_MEANS)
+    folder: str | None = Field(default=None, description=FOLDER_MEANS)
+    owner: str | None = Field(default=None, description=OWNER_MEANS)
+    uploaded_by: str | None = Field(default=None, description=UPLOADED_BY_MEANS)
+    batch: str | None = Field(default=None, description=BATCH_MEANS)
     content_type: str = Field(description="The media type of the original.")
     bytes: int = Field(description="The size of the original.")
     sha256: str = Field(description="The SHA-256 of the original.")
@@ -292,24 +296,24 @@ class StatusDocument(_Document):
     private: bool = Field(default=False, description=PRIVATE_MEANS)
     hidden_from_guests: bool = Field(
         default=False,
-        exclude_if=lambda is_hidden: not is_hidden,
+        exclude_if=is_empty,
         description="True if shares leave the photo out, because a job has hidden it, or a request "
         "while it was private already. Missing otherwise.",
     )
     public: bool = Field(default=False, description=PUBLIC_MEANS)
     edit: PhotoEdit | None = Field(
-        None,
+        default=None,
         description="The flip, rotation and crop that renditions show, or null. `width`, "
         "`height`, `focal_point` and the boxes in `detection` refer to the edited photo.",
     )
     cover: list[tuple[float, float, float, float]] | None = Field(
-        None,
+        default=None,
         description="The covered regions: left, top, width and height, as fractions of the edited "
         "photo. Parts outside the crop are not listed, but stay covered. Null without a cover.",
     )
     original_size: tuple[int, int] | None = Field(
-        None,
-        exclude_if=lambda size: size is None,
+        default=None,
+        exclude_if=is_none,
         description="Width and height of the upright original. Missing without an `edit`.",
     )
     focal_point: tuple[float, float] | None = Field(
@@ -318,39 +322,39 @@ class StatusDocument(_Document):
     metadata: Mapping[str, Any] = Field(
         description="Your own JSON object, from the upload or an edit."
     )
-    alt_text: str | None = Field(None, description=ALT_TEXT_MEANS)
+    alt_text: str | None = Field(default=None, description=ALT_TEXT_MEANS)
     title: str | None = Field(
-        None,
+        default=None,
         description="The title. The fields from `title` to `details` come from the first source "
         "that has them: an edit, the upload, its sidecar, or the file's metadata.",
     )
-    headline: str | None = Field(None, description="A short summary of the caption.")
-    caption: str | None = Field(None, description="The description of the photo.")
+    headline: str | None = Field(default=None, description="A short summary of the caption.")
+    caption: str | None = Field(default=None, description="The description of the photo.")
     keywords: list[str] = Field(default_factory=list, description="The keywords.")
     creator: str | None = Field(
-        None, description="The photographer. Several names are separated by semicolons."
+        default=None, description="The photographer. Several names are separated by semicolons."
     )
-    copyright: str | None = Field(None, description="The copyright notice.")
-    taken_at: str | None = Field(None, description=TAKEN_AT_MEANS)
-    rating: int | None = Field(None, description=RATING_MEANS)
-    camera: Camera | None = Field(None, description="The camera, or null if it is unknown.")
+    copyright: str | None = Field(default=None, description="The copyright notice.")
+    taken_at: str | None = Field(default=None, description=TAKEN_AT_MEANS)
+    rating: int | None = Field(default=None, description=RATING_MEANS)
+    camera: Camera | None = Field(default=None, description="The camera, or null if it is unknown.")
     details: Mapping[str, str] = Field(
         default_factory=dict,
         description=f"Further IPTC fields that the photo has: `{'`, `'.join(DETAILS)}`.",
     )
-    origin: Origin | None = Field(None, description=ORIGIN_MEANS)
-    data_mining: str | None = Field(None, description=DATA_MINING_MEANS)
+    origin: Origin | None = Field(default=None, description=ORIGIN_MEANS)
+    data_mining: str | None = Field(default=None, description=DATA_MINING_MEANS)
     created_at: datetime = Field(description="When the photo was uploaded.")
     updated_at: datetime = Field(description="When the photo last changed.")
     finished_at: datetime | None = Field(description="When the run ended. Null until then.")
     restorable_until: datetime | None = Field(
-        None, exclude_if=lambda until: until is None, description=RESTORABLE_MEANS
+        default=None, exclude_if=is_none, description=RESTORABLE_MEANS
     )
     stages: list[StageDocument] = Field(description="The stages, in the order in which they run.")
     renditions: list[CertifiedDocument] = Field(description="The renditions that may be served.")
     srcset: Mapping[str, str] = Field(description=SRCSET_MEANS)
-    srcset_auto: str | None = Field(None, description=SRCSET_AUTO_MEANS)
-    picture_version: str | None = Field(None, description=PICTURE_VERSION_MEANS)
+    srcset_auto: str | None = Field(default=None, description=SRCSET_AUTO_MEANS)
+    picture_version: str | None = Field(default=None, description=PICTURE_VERSION_MEANS)
     placeholder: str | None = Field(
         description="A WebP of about 200 bytes as a data URI, to show while the photo loads."
     )
@@ -366,27 +370,31 @@ class StatusDocument(_Document):
         description="The verdict. Null if the preset has no gate and the photo has never been held."
     )
     next_step: str | None = Field(
-        None,
-        exclude_if=lambda text: text is None,
+        default=None,
+        exclude_if=is_none,
         description="What ends the hold of a photo that waits for review, as a sentence for "
         "people; `moderation.reason` says why it waits. Missing otherwise, and for end users.",
     )
     reports: list[report_views.ReportDocument] | None = Field(
-        None,
-        exclude_if=lambda reports: reports is None,
+        default=None,
+        exclude_if=is_none,
         description=f"{report_views.REPORTS_MEANS} Missing for end users.",
     )
     report_count: int | None = Field(
-        None,
-        exclude_if=lambda count: count is None,
+        default=None,
+        exclude_if=is_none,
         description=f"{report_views.REPORT_COUNT_MEANS} Missing for end users.",
     )
     preserve_until: datetime | None = Field(
-        None, exclude_if=lambda until: until is None, description=report_views.PRESERVE_UNTIL_MEANS
+        default=None,
+        exclude_if=is_none,
+        description=report_views.PRESERVE_UNTIL_MEANS,
     )
     timeline: list[TimelineDocument] = Field(description=TIMELINE_MEANS)
     error: PhotoError | None = Field(description="Why the photo failed, or null.")
-    replacement: Replacement | None = Field(None, description="Null if no new file was sent.")
+    replacement: Replacement | None = Field(
+        default=None, description="Null if no new file was sent."
+    )
     links: LinksDocument = Field(description="The URLs of related resources.")
 
 
@@ -631,7 +639,7 @@ def map_urls(document: StatusDocument, change: Callable[[str], str]) -> StatusDo
         update: dict[str, Any] = {"url": change(rendition.url)}
         manifest = rendition.credentials
         if manifest and manifest.url:
-            update["credentials"] = manifest.model_copy(update={"url": change(manifest.url)})
+            update["credentials"] = replace(manifest, url=change(manifest.url))
         return rendition.model_copy(update=update)
 
     update = {

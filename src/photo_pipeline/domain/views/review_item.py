@@ -1,6 +1,7 @@
 """What moderators see of a photo beside its picture."""
 
 from collections.abc import Collection, Mapping
+from copy import replace
 from datetime import datetime
 from typing import Any, Final, Self
 
@@ -29,6 +30,7 @@ from photo_pipeline.domain.views.reports import (
     ReportDocument,
     report_documents,
 )
+from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.runtime.urls.public_url import PublicUrl
 
 MAX_COUNTED: Final = 1000
@@ -50,8 +52,8 @@ class MetRule(BaseModel):
     name: str = Field(description="The rule's name in the preset.")
     score: float = Field(description="From 0 to 1.")
     point: RulePoint | None = Field(
-        None,
-        exclude_if=lambda point: point is None,
+        default=None,
+        exclude_if=is_none,
         description="Where the rule matches in the pictures of `whole`. Missing if that is unknown,"
         " as for an animation or if detection has analysed a crop.",
     )
@@ -78,7 +80,9 @@ class DecisionDocument(BaseModel):
     by: str | None = Field(description="Who decided.")
     at: datetime | None = Field(description="When the decision was made.")
     reason: str | None = Field(description="The moderator's reason.")
-    statement: str | None = Field(None, description="The moderator's statement for the owner.")
+    statement: str | None = Field(
+        default=None, description="The moderator's statement for the owner."
+    )
 
     @classmethod
     def of_entry(cls, entry: TimelineEntry) -> Self:
@@ -92,40 +96,46 @@ class DecisionDocument(BaseModel):
         )
 
 
-class ReviewItem(TolerantModel, extra="ignore"):
+class ReviewItem(TolerantModel, frozen=True, extra="ignore"):
     """A photo for a moderator; ``pictures`` are the URLs of its pictures."""
 
     id: str = Field(description="The photo's id.")
     filename: str = Field(description="The name of the uploaded file.")
     preset: str = Field(description="The name of the photo's preset.")
     revision: int = Field(description="Grows with every change of the photo.")
-    status: PhotoStatus | None = Field(None, description="How far processing has come.")
+    status: PhotoStatus | None = Field(default=None, description="How far processing has come.")
     width: int = Field(description="In pixels.")
     height: int = Field(description="In pixels.")
     edit: PhotoEdit | None = Field(
-        None, description="The flip, rotation and crop, which the picture `original` lacks."
+        default=None, description="The flip, rotation and crop, which the picture `original` lacks."
     )
     cover: list[Box] | None = Field(
-        None, description="The covered regions, or null. The picture `original` still shows them."
+        default=None,
+        description="The covered regions, or null. The picture `original` still shows them.",
     )
     created_at: datetime = Field(description="When the photo was uploaded.")
     replaced_at: datetime | None = Field(
-        None, description="When the file was last replaced. Earlier decisions were about another."
+        default=None,
+        description="When the file was last replaced. Earlier decisions were about another.",
     )
     deleted_at: datetime | None = Field(
-        None, description="When the photo was deleted. It is then in the trash, or preserved."
+        default=None,
+        description="When the photo was deleted. It is then in the trash, or preserved.",
     )
     restorable_until: datetime | None = Field(
-        None, description="Null unless the photo is in the trash, where it can still be judged."
+        default=None,
+        description="Null unless the photo is in the trash, where it can still be judged.",
     )
-    preserve_until: datetime | None = Field(None, description="Null unless it is preserved.")
+    preserve_until: datetime | None = Field(
+        default=None, description="Null unless it is preserved."
+    )
     public: bool = Field(default=False, description=document.PUBLIC_MEANS)
     moderation: Moderation = Field(description="A photo that has no verdict is shown as `passed`.")
     causes: list[ReviewCause] = Field(
         default_factory=list, description="Why the photo waits for a moderator."
     )
     reports: list[ReportDocument] = Field(default_factory=list, description=REPORTS_MEANS)
-    report_count: int = Field(0, description=REPORT_COUNT_MEANS)
+    report_count: int = Field(default=0, description=REPORT_COUNT_MEANS)
     thresholds: ReviewThresholds | None = Field(description="Null if no model judged the photo.")
     pictures: dict[str, str] = Field(description="The URL of each picture, by name.")
     whole: dict[str, int] = Field(
@@ -135,24 +145,24 @@ class ReviewItem(TolerantModel, extra="ignore"):
             "side in pixels."
         ),
     )
-    owner: str | None = Field(None, description=OWNER_MEANS)
+    owner: str | None = Field(default=None, description=OWNER_MEANS)
     owner_name: str | None = Field(
-        None,
-        exclude_if=lambda name: name is None,
+        default=None,
+        exclude_if=is_none,
         description="The owner's display name. Missing if there is none.",
     )
-    uploaded_by: str | None = Field(None, description=document.UPLOADED_BY_MEANS)
+    uploaded_by: str | None = Field(default=None, description=document.UPLOADED_BY_MEANS)
     same_uploader: OtherPhotos | None = Field(
-        None,
+        default=None,
         description="How many other photos of this owner wait or were rejected, each counted up to "
         f"{MAX_COUNTED}. Rejected photos also count after the owner has deleted them. Without an "
         "owner, the counts are those of `uploaded_by`. Null if neither is known.",
     )
-    folder: str | None = Field(None, description=document.FOLDER_MEANS)
+    folder: str | None = Field(default=None, description=document.FOLDER_MEANS)
     metadata: Mapping[str, Any] = Field(
         default_factory=dict, description="Your own data about the photo."
     )
-    alt_text: str | None = Field(None, description=document.ALT_TEXT_MEANS)
+    alt_text: str | None = Field(default=None, description=document.ALT_TEXT_MEANS)
     title: str | None = Field(default=None, description="A short name.")
     headline: str | None = Field(default=None, description="A summary in one line.")
     caption: str | None = Field(default=None, description="What the photo shows.")
@@ -162,8 +172,8 @@ class ReviewItem(TolerantModel, extra="ignore"):
     details: Mapping[str, str] = Field(
         default_factory=dict, description="Further texts, such as `credit` and `usage_terms`."
     )
-    camera: Camera | None = Field(None, description="The camera, as the file names it.")
-    origin: Origin | None = Field(None, description=document.ORIGIN_MEANS)
+    camera: Camera | None = Field(default=None, description="The camera, as the file names it.")
+    origin: Origin | None = Field(default=None, description=document.ORIGIN_MEANS)
     labels: list[str] = Field(
         default_factory=list, description="What detection has found, the most likely first."
     )
@@ -183,7 +193,8 @@ class ReviewItem(TolerantModel, extra="ignore"):
         default_factory=list, description="The texts that users have put into the watermark."
     )
     logo_picture: str | None = Field(
-        None, description="The key in `pictures` of one that shows the owner's logo, or null."
+        default=None,
+        description="The key in `pictures` of one that shows the owner's logo, or null.",
     )
     decisions: list[DecisionDocument] = Field(
         default_factory=list,
@@ -205,7 +216,7 @@ def review_item(
     whole = _pictures_to_judge(photo)
     rules = [MetRule.model_validate(rule) for rule in detection.rules]
     if not _shows_analysed_picture(photo, whole):
-        rules = [rule.model_copy(update={"point": None}) for rule in rules]
+        rules = [replace(rule, point=None) for rule in rules]
     edit = photo.edit or UNEDITED
     fields = {
         **dict(photo),

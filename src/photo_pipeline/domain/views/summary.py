@@ -1,6 +1,7 @@
 """The summary of a photo in lists."""
 
 from collections.abc import Mapping
+from copy import replace
 from datetime import datetime
 from typing import Any, Final, NamedTuple
 
@@ -18,6 +19,7 @@ from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.domain.values.tolerant_model import TolerantModel
 from photo_pipeline.domain.views import document
 from photo_pipeline.domain.views.visitor import VisitorPhoto, visitor_photo
+from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.runtime.urls.public_url import UNKNOWN, PublicUrl
 
 SHOWN_LABELS: Final = 2  # enough for a short description
@@ -31,9 +33,9 @@ class PhotoSummary(TolerantModel, frozen=True, extra="ignore"):
     revision: int
     stage: str | None = Field(description="The photo's current stage, or the stage that failed.")
     filename: str
-    folder: str | None = Field(None, description=document.FOLDER_MEANS)
-    owner: str | None = Field(None, description=OWNER_MEANS)
-    batch: str | None = Field(None, description=document.BATCH_MEANS)
+    folder: str | None = Field(default=None, description=document.FOLDER_MEANS)
+    owner: str | None = Field(default=None, description=OWNER_MEANS)
+    batch: str | None = Field(default=None, description=document.BATCH_MEANS)
     content_type: str
     bytes: int
     width: int
@@ -43,13 +45,13 @@ class PhotoSummary(TolerantModel, frozen=True, extra="ignore"):
     private: bool = Field(default=False, description=document.PRIVATE_MEANS)
     public: bool = Field(default=False, description=document.PUBLIC_MEANS)
     takedown: Takedown | None = Field(
-        None,
-        exclude_if=lambda takedown: takedown is None,
+        default=None,
+        exclude_if=is_none,
         description="What has taken the photo down since its upload, so that a new upload of its "
         "file would show more. `restricted` means another preset that is stricter. Missing if "
         "nothing has, as after a private upload.",
     )
-    alt_text: str | None = Field(None, description=document.ALT_TEXT_MEANS)
+    alt_text: str | None = Field(default=None, description=document.ALT_TEXT_MEANS)
     title: str | None = None
     headline: str | None = None
     caption: str | None = None
@@ -57,8 +59,8 @@ class PhotoSummary(TolerantModel, frozen=True, extra="ignore"):
     creator: str | None = None
     copyright: str | None = None
     focal_point: tuple[float, float] | None = None
-    taken_at: str | None = Field(None, description=document.TAKEN_AT_MEANS)
-    rating: int | None = Field(None, description=document.RATING_MEANS)
+    taken_at: str | None = Field(default=None, description=document.TAKEN_AT_MEANS)
+    rating: int | None = Field(default=None, description=document.RATING_MEANS)
     metadata: Mapping[str, Any] = Field(default_factory=dict)
     labels: list[str] = Field(
         default_factory=list,
@@ -68,25 +70,25 @@ class PhotoSummary(TolerantModel, frozen=True, extra="ignore"):
     tags: list[str] = Field(
         default_factory=list, description="The names of the detected tags, the best first."
     )
-    origin: Origin | None = Field(None, description=document.ORIGIN_MEANS)
-    data_mining: str | None = Field(None, description=document.DATA_MINING_MEANS)
+    origin: Origin | None = Field(default=None, description=document.ORIGIN_MEANS)
+    data_mining: str | None = Field(default=None, description=document.DATA_MINING_MEANS)
     created_at: datetime
     updated_at: datetime
     finished_at: datetime | None
     restorable_until: datetime | None = Field(
-        None, exclude_if=lambda until: until is None, description=document.RESTORABLE_MEANS
+        default=None, exclude_if=is_none, description=document.RESTORABLE_MEANS
     )
     renditions: list[document.RenditionDocument]
     srcset: Mapping[str, str] = Field(default_factory=dict, description=document.SRCSET_MEANS)
-    srcset_auto: str | None = Field(None, description=document.SRCSET_AUTO_MEANS)
-    picture_version: str | None = Field(None, description=document.PICTURE_VERSION_MEANS)
+    srcset_auto: str | None = Field(default=None, description=document.SRCSET_AUTO_MEANS)
+    picture_version: str | None = Field(default=None, description=document.PICTURE_VERSION_MEANS)
     placeholder: str | None
     moderation: Moderation | None
     error: PhotoError | None
     links: document.LinksDocument
     score: float | None = Field(
-        None,
-        exclude_if=lambda score: score is None,
+        default=None,
+        exclude_if=is_none,
         description="The cosine similarity, from 0 to 1. Present only in searches with "
         "`about` and in lists of similar photos. "
         "Compare it only within one search.",
@@ -108,7 +110,7 @@ def without_reserved(item: PhotoSummary | VisitorPhoto) -> PhotoSummary | Visito
     renditions = [rendition for rendition in item.renditions if not rendition.reserved]
     if len(renditions) == len(item.renditions):
         return item
-    return item.model_copy(update={"renditions": renditions})
+    return replace(item, renditions=renditions)
 
 
 def list_item(

@@ -16,6 +16,7 @@ from photo_pipeline.domain.values.search.label_rules import shown_facts
 from photo_pipeline.domain.values.texts.camera import Camera
 from photo_pipeline.domain.values.tolerant_model import TolerantModel
 from photo_pipeline.domain.views import document
+from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.runtime.urls.public_url import PublicUrl
 
 SEARCHED_TEXTS: Final = ("alt_text", "title", "headline", "caption", "keywords", "creator")
@@ -24,7 +25,7 @@ SEARCHED_TEXTS: Final = ("alt_text", "title", "headline", "caption", "keywords",
 
 def _optional(description: str) -> Any:
     """Return a field that a response omits if it has no value."""
-    return Field(None, exclude_if=lambda value: value is None, description=description)
+    return Field(default=None, exclude_if=is_none, description=description)
 
 
 class VisitorRendition(TolerantModel, frozen=True, extra="ignore"):

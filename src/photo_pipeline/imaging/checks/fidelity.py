@@ -8,6 +8,7 @@ JPEG with restart markers, only these bands are decoded. Other files are decoded
 
 import io
 from collections.abc import Sequence
+from copy import replace
 from dataclasses import dataclass
 from typing import Final
 
@@ -164,7 +165,7 @@ def _compare_exactly(made: Made, quick_receipt: FidelityReceipt) -> FidelityRece
     structure, colour = differences([rows])[0]
     receipt = _receipt(structure, colour)
     if receipt.deviations and _is_usual_loss(receipt, made):
-        return receipt.model_copy(update={"ssim": None})
+        return replace(receipt, ssim=None)
     return receipt
 
 

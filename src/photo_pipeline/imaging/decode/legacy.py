@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import partial
-from typing import IO, Final
+from typing import IO, Final, override
 
 from PIL import Image
 from PIL.ImageFile import ImageFile
@@ -67,6 +67,7 @@ def _count_undamaged(entries: list[ExifEntry], exif_bytes: int) -> int:
 
 
 class _LegacyTiff(Tiff):
+    @override
     def load_end(self) -> None:
         super().load_end()
         if self.mode in {"LA", "La", "PA"} and self.tag_v2.get(PLANAR_CONFIGURATION) == PLANAR:
@@ -74,6 +75,7 @@ class _LegacyTiff(Tiff):
 
 
 class _LegacyGif(Gif):
+    @override
     def _handle_overflow(self, width: int, height: int) -> None:
         """Give the area by which an opaque frame has enlarged the canvas its first colour."""
         if self._frame_transparency is not None:

@@ -5,7 +5,7 @@ import math
 import struct
 import warnings
 from collections.abc import Iterator, Mapping
-from typing import IO, Any, BinaryIO, Final, Literal
+from typing import IO, Any, BinaryIO, Final, Literal, override
 
 from PIL.ExifTags import IFD, Base
 from PIL.TiffImagePlugin import SUBIFD, IFDRational, ImageFileDirectory_v2
@@ -106,6 +106,7 @@ class Directory(ImageFileDirectory_v2):
 
     raw: dict[int, bytes]
 
+    @override
     def load(self, fp: IO[bytes]) -> None:
         """Read the directory twice, because Pillow decodes each value only once, by its type."""
         start = fp.tell()
@@ -222,6 +223,7 @@ class _Recorder(io.BytesIO):
         super().__init__(data)
         self.unread = bytearray(data)
 
+    @override
     def read(self, size: int | None = -1, /) -> bytes:
         start = self.tell()
         chunk = super().read(size)

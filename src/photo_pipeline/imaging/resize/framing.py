@@ -1,7 +1,8 @@
 """Plan size and crop of each rendition, and resample the photo accordingly."""
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
+from copy import replace
+from dataclasses import dataclass
 from functools import cache
 from typing import Final
 
@@ -97,7 +98,7 @@ def framed(
         if rendition.format != AUTO:
             size = fit(size, FORMATS[rendition.format].max_side)
         background = best_background(rendition.background)
-        with_background = rendition.model_copy(update={"background": background})
+        with_background = replace(rendition, background=background)
         plans.append(Framed(rendition=with_background, size=size, region=region))
     return plans
 

@@ -6,6 +6,7 @@ alone (ITU-T T.81, E.1.4), and re-encoding only the changed rows takes a tenth o
 
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import override
 
 from PIL import Image
 
@@ -25,9 +26,11 @@ class Drawn(Strips):
     rows_drawn: McuRows
 
     @property
+    @override
     def drawn(self) -> range:
         return self.rows_drawn.numbers
 
+    @override
     def decoded(self, numbers: Sequence[int], scale: int) -> Image.Image:
         """Return the rows *numbers* with their changes, one below the other, at 1/*scale*."""
         changed_rows = self.rows_drawn

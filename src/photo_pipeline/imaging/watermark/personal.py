@@ -5,6 +5,7 @@ Names and logos come from users, so this code runs in the sandbox. A bad value c
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from copy import replace
 from functools import lru_cache
 from math import ceil
 from typing import Final, NamedTuple
@@ -91,7 +92,7 @@ def choose(
         templates = [style.fallback_text]
     for template in templates:
         if not placeholders(template):
-            return _fixed_text(style.model_copy(update={"text": template}), size, reasons)
+            return _fixed_text(replace(style, text=template), size, reasons)
         try:
             text = _filled(template, values, style.fonts)
             user_texts = _user_texts(template, values)
@@ -99,7 +100,7 @@ def choose(
         except ValueError as error:
             reasons.append(str(error))
     text = fill(DEFAULT_FALLBACK, {"year": "", **values}).strip()
-    return Choice(style.model_copy(update={"text": text}), text, reasons)
+    return Choice(replace(style, text=text), text, reasons)
 
 
 def _user_texts(template: str, values: Mapping[str, str]) -> tuple[str, ...]:
@@ -163,7 +164,7 @@ def _with_logo(style: WatermarkStyle, size: Point, logo: str) -> WatermarkStyle:
     (mean_alpha,) = ImageStat.Stat(picture.getchannel("A")).mean
     if mean_alpha < 255 * MIN_LOGO_COVERAGE:
         raise ValueError("the owner's logo is almost fully transparent")
-    style = style.model_copy(update={"image": logo})
+    style = replace(style, image=logo)
     shape, _ = arrange(size, style)
     if min(shape.straight) < LEGIBLE_PX:  # its shorter side before rotation
         raise ValueError("the owner's logo is too thin to be seen")
@@ -203,7 +204,7 @@ def _with_text(style: WatermarkStyle, size: Point, text: str) -> WatermarkStyle:
     wanted_px = min(free_width_px, full_width_px * style.scale)
     narrowed_px = wanted_px * min(1, width_em / MIN_LINE_EM)  # narrower only for a very short text
     width_px = max(narrowed_px, ceil(MIN_FONT_PX * width_em))  # wider if the font would be tiny
-    style = style.model_copy(update={"text": text, "scale": width_px / full_width_px})
+    style = replace(style, text=text, scale=width_px / full_width_px)
     if not is_legible(size, style) or _font_px(style, size) < LEGIBLE_PX:
         raise ValueError("the text is not legible at this size")
     return style

@@ -22,6 +22,7 @@ from photo_pipeline.domain.values.stage import Parameters
 from photo_pipeline.imaging.watermark import lettering
 from photo_pipeline.imaging.watermark.font_files import read_font
 from photo_pipeline.imaging.watermark.placement import Position
+from photo_pipeline.runtime.omitted_fields import is_empty
 from photo_pipeline.runtime.text.user_input import find_similar
 
 MAX_TEXT: Final = 200
@@ -108,7 +109,7 @@ def placeholder_warnings(key: str, text: str) -> Iterator[PresetWarning]:
     yield PresetWarning(key, problem, remedy)
 
 
-class Tile(Parameters):
+class Tile(Parameters, frozen=True):
     """A pattern of watermarks over the whole picture."""
 
     angle: Annotated[float, Field(ge=-90, le=90)] = 30
@@ -155,7 +156,7 @@ class PhotoInputs(NamedTuple):
     original_metadata: MetadataParameters = MetadataParameters()
 
 
-class WatermarkStyle(Parameters):
+class WatermarkStyle(Parameters, frozen=True):
     """The watermark of one rendition.
 
     Fields with ``exclude_if`` are stored only if they are used, so that the versions and recipe
@@ -164,7 +165,7 @@ class WatermarkStyle(Parameters):
 
     # ``fonts`` is the first field, because the validators of the texts need it.
     fonts: Annotated[tuple[Font64, ...], FONT_FILES] = Field(
-        (), max_length=MAX_FONTS, exclude_if=lambda fonts: not fonts
+        default=(), max_length=MAX_FONTS, exclude_if=is_empty
     )
     """TrueType or OpenType fonts in base64, up to 10 MiB each, which are tried before the built-in
     fonts. In a presets file, `font_files` takes their paths instead, relative to the file."""
@@ -172,12 +173,14 @@ class WatermarkStyle(Parameters):
     """The text. A line break starts a new line, and a long line is wrapped. It can contain the
     placeholders `{creator}`, `{owner}`, `{copyright}`, `{year}` and `{metadata.KEY}`. If the
     preset's metadata drop the creator, so does the default text."""
-    fallback_text: Text = Field(DEFAULT_FALLBACK, exclude_if=lambda text: text == DEFAULT_FALLBACK)
+    fallback_text: Text = Field(
+        default=DEFAULT_FALLBACK, exclude_if=lambda text: text == DEFAULT_FALLBACK
+    )
     """Replaces a text whose placeholders have no value that can be drawn."""
     image: Annotated[Image64 | None, IMAGE_FILE] = None
     """A PNG logo in base64, which replaces the text. In a presets file, `image_file` takes its path
     instead, relative to the file."""
-    owner_logo: bool = Field(default=False, exclude_if=lambda used: not used)
+    owner_logo: bool = Field(default=False, exclude_if=is_empty)
     """Draws the logo of the photo's owner, if there is one, instead of `text` or `image`."""
     tone: ToneWanted = "auto"
     """`auto` is light on a dark background and dark on a light one. A coloured logo keeps its

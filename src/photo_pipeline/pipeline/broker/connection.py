@@ -12,7 +12,7 @@ import time
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager, contextmanager, suppress
-from typing import Final
+from typing import Final, override
 
 import aio_pika
 import structlog
@@ -75,6 +75,7 @@ def _reason(error: BaseException) -> str:
 
 
 class _Connection(aio_pika.Connection):
+    @override
     def __del__(self) -> None:
         """Do nothing. aio-pika would close the connection, which fails outside the event loop."""
 

@@ -1,7 +1,7 @@
 """Make the renditions of a photo: its sizes, formats and crops."""
 
 from collections.abc import Mapping
-from dataclasses import replace
+from copy import replace
 from typing import Any, Final
 
 from photo_pipeline.detectors import models
@@ -76,9 +76,9 @@ def _for_photo(parameters: ResizeParameters, subject: Subject) -> ResizeParamete
     Otherwise the recipe hash would depend on values that affect no picture.
     """
     metadata = with_texts(parameters.metadata, subject)
-    parameters = parameters.model_copy(update={"metadata": metadata})
+    parameters = replace(parameters, metadata=metadata)
     if subject.edit:
-        parameters = parameters.model_copy(update={"edit": subject.edit})
+        parameters = replace(parameters, edit=subject.edit)
     if not parameters.crops:
         return parameters
     faces = () if models.can_find_faces() else subject.faces  # the faces that an earlier run found

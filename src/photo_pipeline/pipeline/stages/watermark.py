@@ -1,6 +1,7 @@
 """Copy renditions with a text or a logo on them."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from copy import replace
 from itertools import product
 from typing import Annotated, Any, Final, Literal, Self
 
@@ -53,6 +54,7 @@ from photo_pipeline.imaging.watermark.style import (
     marked_name,
     placeholder_warnings,
 )
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 from photo_pipeline.runtime.text.direction import LTR_MARK
 
 MIN_USUAL_OPACITY: Final = 0.5
@@ -61,7 +63,7 @@ MAX_SHORT_WORD: Final = 12  # in characters; it fits into a line of any usual re
 _TEXT_FIELDS: Final = ("text", "fallback_text")
 
 
-class OwnLook(Parameters):
+class OwnLook(Parameters, frozen=True):
     """A rendition whose watermark differs from the others; missing fields are inherited.
 
     Its `text` replaces a logo, and its `image` replaces a text. Either one also replaces the
@@ -70,9 +72,9 @@ class OwnLook(Parameters):
 
     name: PictureName
     text: Line | None = None
-    fallback_text: Line | None = Field(None, exclude_if=lambda text: text is None)
+    fallback_text: Line | None = Field(default=None, exclude_if=is_none)
     image: Annotated[Image64 | None, IMAGE_FILE] = None
-    owner_logo: bool | None = Field(None, exclude_if=lambda used: used is None)
+    owner_logo: bool | None = Field(default=None, exclude_if=is_none)
     tone: ToneWanted | None = None
     opacity: Opacity | None = None
     contrast: Contrast | None = None
@@ -93,7 +95,7 @@ Marked = Annotated[
 ]
 
 
-class WatermarkParameters(WatermarkStyle):
+class WatermarkParameters(WatermarkStyle, frozen=True):
     """Which renditions get a watermark, and how it looks.
 
     The minimum values below ensure that the watermark is visible. See
@@ -112,18 +114,14 @@ class WatermarkParameters(WatermarkStyle):
     all are public. With `signed`, all need a signed URL or a key, and so does the original. With
     `withheld`, nobody gets them or the original.
     """
-    source_qualities: Internal[Mapping[str, SourceQuality]] = Field(
-        {}, exclude_if=lambda qualities: not qualities
-    )
+    source_qualities: Internal[Mapping[str, SourceQuality]] = Field(default={}, exclude_if=is_empty)
     """The qualities that the preset sets for the renditions, and that their copies inherit."""
-    placeholder_values: Internal[Mapping[str, str]] = Field(
-        {}, exclude_if=lambda values: not values
-    )
+    placeholder_values: Internal[Mapping[str, str]] = Field(default={}, exclude_if=is_empty)
     """The photo's values. They come from users, so only the sandbox draws them."""
-    owner_logo_data: Internal[str | None] = Field(None, exclude_if=lambda logo: logo is None)
+    owner_logo_data: Internal[str | None] = Field(default=None, exclude_if=is_none)
     """The logo of the photo's owner, which only the sandbox decodes."""
     original_metadata: Internal[MetadataParameters] = Field(
-        MetadataParameters(), exclude_if=lambda metadata: metadata == MetadataParameters()
+        default=MetadataParameters(), exclude_if=lambda metadata: metadata == MetadataParameters()
     )
     """The photo's texts, for a copy of the original."""
 
@@ -221,7 +219,7 @@ def _with_contrast(rendition: str | OwnLook, common_contrast: float) -> str | Ow
     contrast = _default_contrast(rendition.opacity)
     if contrast == common_contrast:
         return rendition
-    return rendition.model_copy(update={"contrast": contrast})
+    return replace(rendition, contrast=contrast)
 
 
 def watermark(inputs: Mapping[str, bytes], parameters: WatermarkParameters) -> Output:

@@ -15,6 +15,7 @@ import asyncio
 import hashlib
 from collections.abc import AsyncGenerator, AsyncIterator, Callable, Iterator, Sequence
 from contextlib import AsyncExitStack, aclosing, asynccontextmanager, contextmanager
+from copy import replace
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import PurePosixPath
@@ -314,15 +315,13 @@ def _files(event: OutcomeEvent, photo: Photo, blobs: Blobs) -> Iterator[File]:
 def _without_reasons_of_reports(document: StatusDocument) -> StatusDocument:
     """Drop the words of reporters, because erasing a reporter does not reach this photo's copy."""
     timeline = [
-        entry.model_copy(update={"reason": None})
-        if entry.type is EventType.PHOTO_REPORTED
-        else entry
+        replace(entry, reason=None) if entry.type is EventType.PHOTO_REPORTED else entry
         for entry in document.timeline
     ]
     reports = document.reports
     if reports:
-        reports = [report.model_copy(update={"reason": None}) for report in reports]
-    return document.model_copy(update={"timeline": timeline, "reports": reports})
+        reports = [replace(report, reason=None) for report in reports]
+    return replace(document, timeline=timeline, reports=reports)
 
 
 async def _single_chunk(data: bytes) -> Bytes:

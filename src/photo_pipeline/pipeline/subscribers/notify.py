@@ -10,6 +10,7 @@ This subscriber also sends the pending cache purges; see ``pipeline/purging.py``
 import time
 from collections.abc import AsyncIterator, Callable, Mapping
 from contextlib import asynccontextmanager
+from copy import replace
 from dataclasses import dataclass
 from functools import partial
 from hashlib import sha256
@@ -67,7 +68,7 @@ class WebhookTarget:
         async with self.receiver.calling():
             # Signatures may have expired, if the event has waited for a long time.
             photo = map_urls(event.photo, self.sign_again)
-            body = event.model_copy(update={"photo": photo}).encode()
+            body = replace(event, photo=photo).encode()
             now = int(time.time())
             headers = {
                 "Content-Type": "application/json",

@@ -2,7 +2,8 @@
 
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
-from dataclasses import asdict, dataclass, replace
+from copy import replace
+from dataclasses import asdict, dataclass
 from functools import partial
 from math import ceil
 from typing import Any, Final
@@ -172,7 +173,7 @@ def edited_original(original: bytes, edit: PhotoEdit) -> bytes:
     """Return the *edit* of *original* at its full size, made like any other rendition."""
     rendition = RenditionParameters(name=EDITED, longest_side=MAX_SIDE, quality=EDITED_QUALITY)
     if animation.is_animated(original):
-        rendition = rendition.model_copy(update={"format": "webp", "animation": "all"})
+        rendition = replace(rendition, format="webp", animation="all")
     parameters = ResizeParameters(sizes=(), renditions=(rendition,), edit=edit)
     return resize(original, parameters).pictures[0].data
 
@@ -296,13 +297,13 @@ def _is_graphic(image: Image.Image, upload: UploadMetadata, parameters: ResizePa
 def _with_faces(framing: Framing, image: Image.Image) -> Framing:
     if framing.graphic or framing.faces is not None:
         return framing
-    return framing.model_copy(update={"faces": search_faces(on_grey(image))})
+    return replace(framing, faces=search_faces(on_grey(image)))
 
 
 def _with_saliency(framing: Framing, image: Image.Image) -> Framing:
     if framing.graphic or framing.saliency is not None:
         return framing
-    return framing.model_copy(update={"saliency": saliency_profile(image)})
+    return replace(framing, saliency=saliency_profile(image))
 
 
 class _Stills:
@@ -341,7 +342,7 @@ class _Stills:
             except (OSError, ValueError) as error:  # the encoder failed: keep the other renditions
                 raise_if_out_of_memory()
                 self._notes.append(Note("format_replaced", f"{rendition.name} is a PNG: {error}"))
-                png = rendition.model_copy(update={"format": "png"})
+                png = replace(rendition, format="png")
                 fields = source.fields(plan)
                 self._encoded[key] = encode(rendition.name, image, png, fields, source.gamut)
         return replace(self._encoded[key], name=rendition.name)

@@ -14,7 +14,7 @@ from contextlib import ExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 from http import HTTPStatus
-from typing import Final, Protocol
+from typing import Final, Protocol, override
 from urllib.parse import urlsplit
 
 import aiohttp
@@ -58,6 +58,7 @@ class _CheckedResolver(AbstractResolver):
         self._resolver = resolver
         self._allowed = allowed
 
+    @override
     async def resolve(
         self, host: str, port: int = 0, family: socket.AddressFamily = socket.AF_INET
     ) -> list[ResolveResult]:
@@ -66,6 +67,7 @@ class _CheckedResolver(AbstractResolver):
             _check(result["host"], self._allowed)
         return results
 
+    @override
     async def close(self) -> None:
         await self._resolver.close()
 

@@ -7,7 +7,8 @@ and the worker computes the verdict again.
 """
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field, replace
+from copy import replace
+from dataclasses import dataclass, field
 from typing import Final, NamedTuple, Self
 
 from photo_pipeline.domain.photo import DETECT, Photo
@@ -112,7 +113,7 @@ class PendingDetection:
         for stage, results, make_change in self._finished_stages:
             if stage == DETECT:
                 # The results have the texts of the file, and *before* has those of clients.
-                flags = text_flags(before.model_copy(update={"stages": results.photo.stages}))
+                flags = text_flags(replace(before, stages=results.photo.stages))
                 change = make_change(
                     moderation=judged.moderation,
                     blocklist_label=blocklist_label,

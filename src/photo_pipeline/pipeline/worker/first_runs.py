@@ -5,7 +5,7 @@ hours. So the worker asks for such jobs. Every first run passes here, wherever t
 in a queue, as a background upload, for its owner's turn, or in the trash.
 """
 
-from dataclasses import replace
+from copy import replace
 
 import structlog
 
@@ -71,5 +71,5 @@ class FirstRuns:
             blocklist_label=await label_to_hold(photo, self._blocklist),
             at=utc_now(),
         )
-        entry = change.entry.model_copy(update={"worker": self._worker})  # see ``run_ahead_of_job``
+        entry = replace(change.entry, worker=self._worker)  # see ``run_ahead_of_job``
         return made_by_job(job, photo, [replace(change, entry=entry)])

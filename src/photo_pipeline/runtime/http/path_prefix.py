@@ -4,7 +4,7 @@ Some proxies remove this path from a request, others leave it there. The API acc
 """
 
 from collections.abc import Iterable, Iterator
-from typing import Any, Final, Never
+from typing import Any, Final, Never, override
 
 from aiohttp import web
 from yarl import URL
@@ -38,10 +38,12 @@ class PrefixedRoutes(web.AbstractResource):
         self._prefix_is_a_route = any(each.raw_match(prefix) for each in self._router.resources())
 
     @property
+    @override
     def canonical(self) -> str:
         """The percent-decoded prefix, under which aiohttp looks up this resource."""
         return URL.build(path=self._prefix, encoded=True).path_safe
 
+    @override
     async def resolve(
         self, request: web.Request
     ) -> tuple[web.UrlMappingMatchInfo | None, set[str]]:
@@ -59,27 +61,34 @@ class PrefixedRoutes(web.AbstractResource):
             case _:
                 return None, set()
 
+    @override
     def freeze(self) -> None:
         self._router.freeze()
 
-    def raw_match(self, path: str) -> bool:  # noqa: ARG002  # the signature of aiohttp
+    @override
+    def raw_match(self, path: str) -> bool:  # the signature of aiohttp
         """Return False, so that aiohttp never adds a route to this resource."""
         return False
 
+    @override
     def get_info(self) -> Any:
         return {"prefix": self._prefix}
 
+    @override
     def url_for(self, **_: str) -> Never:
         """Not supported, because each route has its own URL."""
         raise NotImplementedError
 
+    @override
     def add_prefix(self, prefix: str) -> Never:
         """Not supported, because the API cannot be a sub-application."""
         raise NotImplementedError
 
+    @override
     def __len__(self) -> int:
         return len(self._router.routes())
 
+    @override
     def __iter__(self) -> Iterator[web.AbstractRoute]:
         return iter(self._router.routes())
 

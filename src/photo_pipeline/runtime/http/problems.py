@@ -40,14 +40,14 @@ _MODEL_FILTER: Final = ContextVar[ModelFilter | None]("model_filter", default=No
 class Problem(BaseModel):
     """A problem detail (RFC 9457)."""
 
-    type: str = Field("about:blank", description="Always `about:blank`; see `code`.")
+    type: str = Field(default="about:blank", description="Always `about:blank`; see `code`.")
     title: str = Field(description="The name of the HTTP status.")
     status: int = Field(description="The HTTP status.")
     code: str = Field(description="The stable code of the error, for programs.")
     detail: str | None = Field(
-        None, description="An explanation for people. Its wording may change."
+        default=None, description="An explanation for people. Its wording may change."
     )
-    instance: str | None = Field(None, description="The path of the request.")
+    instance: str | None = Field(default=None, description="The path of the request.")
 
 
 def problem_of(request: web.Request, error: Exception) -> web.Response:

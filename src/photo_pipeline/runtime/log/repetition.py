@@ -2,7 +2,7 @@
 
 import logging
 import time
-from typing import Final
+from typing import Final, override
 
 INTERVAL_S: Final = 1.0
 _MAX_KINDS: Final = 1000  # bounds the memory, because some messages differ every time
@@ -20,6 +20,7 @@ class OncePerSecond(logging.Filter):
         # For each kind of warning: when it last passed, and how many were dropped since.
         self._seen: dict[tuple[object, ...], tuple[float, int]] = {}
 
+    @override
     def filter(self, record: logging.LogRecord) -> bool:
         if record.levelno < logging.WARNING:
             return True

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Final, Self
+from typing import Final, Self, override
 from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
 from yarl import URL
@@ -72,6 +72,7 @@ class S3Url:
         key = path.strip("/")
         return [replace(url, folder=each) for each in dict.fromkeys((unquote(key), key))]
 
+    @override
     def __str__(self) -> str:
         options = {
             "endpoint": self.endpoint,

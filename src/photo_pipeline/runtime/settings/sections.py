@@ -50,14 +50,14 @@ STAGE_OVERHEAD_S: Final = 180.0
 most 60 s each), and reading, storing, recording and publishing under load."""
 
 
-class Section(BaseModel):
+class Section(BaseModel, frozen=True):
     """A group of settings; the docstrings of sections and fields are the settings reference."""
 
     # The value of a setting may be a secret, so errors must not contain it.
-    model_config = ConfigDict(frozen=True, extra="forbid", hide_input_in_errors=True)
+    model_config = ConfigDict(extra="forbid", hide_input_in_errors=True)
 
 
-class BrokerSettings(Section):
+class BrokerSettings(Section, frozen=True):
     """RabbitMQ and its queues."""
 
     amqp_url: AmqpUrl = "amqp://guest:guest@127.0.0.1:5672/"
@@ -65,7 +65,7 @@ class BrokerSettings(Section):
     `amqp://user:password@a:5672,b:5672,c:5672/`."""
     topology_prefix: TopologyPrefix = ""
     """A prefix for every queue and exchange, to separate pipelines that share a broker."""
-    retry_delays_s: Delays = Field((5, 30, 120, 600), min_length=1, max_length=10)
+    retry_delays_s: Delays = Field(default=(5, 30, 120, 600), min_length=1, max_length=10)
     """The delays before retries, except those of webhooks and purges.
 
     A photo gets one more attempt than there are delays. Each delay has its own queue, so all delays
@@ -76,7 +76,7 @@ class BrokerSettings(Section):
     roles. Default: all."""
 
 
-class StoreSettings(Section):
+class StoreSettings(Section, frozen=True):
     """MongoDB and the photo storage."""
 
     mongo_url: MongoUrl = "mongodb://127.0.0.1:27017/photo_pipeline"
@@ -89,7 +89,7 @@ class StoreSettings(Section):
     credentials, so that `AWS_ACCESS_KEY_ID` can be the key of the backups."""
     s3_secret_access_key: SecretStr | None = None
     """The secret of `PHOTO_S3_ACCESS_KEY_ID`."""
-    trash_s: Seconds = Field(7 * 86_400, ge=0, le=365 * 86_400)
+    trash_s: Seconds = Field(default=7 * 86_400, ge=0, le=365 * 86_400)
     """How long a deleted photo can be restored. With 0, deletions are final. Only the API reads it.
     See docs/guides/deletion.md."""
 
@@ -102,7 +102,7 @@ class StoreSettings(Section):
         return self
 
 
-class HttpSettings(Section):
+class HttpSettings(Section, frozen=True):
     """HTTP server and uploads."""
 
     url: str | None = None
@@ -112,15 +112,15 @@ class HttpSettings(Section):
     IPv4 addresses. To listen on a non-loopback address, the API needs keys or
     `PHOTO_OPEN_TO_EVERYBODY`.
     """
-    http_port: int = Field(8000, ge=0, le=65_535)
+    http_port: int = Field(default=8000, ge=0, le=65_535)
     """The port of the API. With 0, the system chooses a free port."""
-    api_processes: int = Field(1, ge=1, le=64)
+    api_processes: int = Field(default=1, ge=1, le=64)
     """The number of API processes that share the port; each can use one CPU core. Each needs its
     own memory, and has its own `PHOTO_MAX_UPLOADS`. Other roles run only once. See
     docs/operations/running.md."""
     health_host: Hosts = ("127.0.0.1",)
     """A list of IP addresses on which ``PHOTO_HEALTH_PORT`` listens. Containers use `0.0.0.0`."""
-    health_port: int = Field(0, ge=0, le=65_535)
+    health_port: int = Field(default=0, ge=0, le=65_535)
     """The port for probes and metrics, in any role. 0 turns it off."""
     public_url: PublicUrlSetting = UNKNOWN
     """The URL at which clients reach the API, such as `https://example.org/photos-api`. See
@@ -131,10 +131,10 @@ class HttpSettings(Section):
     picture_delivery: Delivery = "api"
     """With `api`, the API sends pictures itself. With `redirect`, it redirects clients to S3. See
     docs/operations/storage.md."""
-    aspect_ratios: AspectRatios = Field(("1:1", "4:3", "16:9"), max_length=12)
+    aspect_ratios: AspectRatios = Field(default=("1:1", "4:3", "16:9"), max_length=12)
     """Up to 12 aspect ratios of public crops such as `/photos/{id}/w640-16x9`. Unlike for other
     settings, an empty value does not mean the default: it allows no crops, as `none` does."""
-    gated_max_age_s: Seconds = Field(0, ge=0, le=365 * 86_400)
+    gated_max_age_s: Seconds = Field(default=0, ge=0, le=365 * 86_400)
     """How long shared caches may keep the passed or approved pictures of presets with a gate.
     Browsers always revalidate them. Without a purge, a rejection takes this long to reach a CDN.
     See docs/guides/cdn.md. Default: `5m` with `PHOTO_PURGE_URLS`, otherwise `0s`."""
@@ -144,39 +144,39 @@ class HttpSettings(Section):
     tdm_policy_url: WebPage | None = None
     """The URL of your terms for text and data mining. Pictures link to it in the `tdm-policy`
     header."""
-    max_upload_bytes: Bytes = Field(100 * MIB, ge=1)
+    max_upload_bytes: Bytes = Field(default=100 * MIB, ge=1)
     """The size of the largest accepted upload."""
     refused_formats: Names = ()
     """A list of input formats to refuse, such as `heic,avif`."""
-    reject_reasons: Sentences = Field((), max_length=9)
+    reject_reasons: Sentences = Field(default=(), max_length=9)
     """Up to nine rejection reasons, which the web UI offers with the shortcuts 1 to 9.
 
     Separate them with semicolons or line breaks.
     """
-    max_uploads: int = Field(100, ge=1, le=10_000)
+    max_uploads: int = Field(default=100, ge=1, le=10_000)
     """The number of concurrent uploads per API process. Each can use 2 MiB of memory; the default
     suits a container with 512 MiB."""
-    owner_max_per_day: int | None = Field(None, ge=0)
+    owner_max_per_day: int | None = Field(default=None, ge=0)
     """The `max_per_day` of owners who have none of their own: how many uploads, replacements and
     edits of pictures each may start in a day. Without it, there is no limit."""
-    owner_max_queued: int = Field(10, ge=0, le=10_000)
+    owner_max_queued: int = Field(default=10, ge=0, le=10_000)
     """How many uploads of one owner wait in the queues while the workers are busy. The others wait
     in MongoDB, so that [owners take turns](owners.md#taking-turns). With 0, uploads are processed
     in the order of their arrival. Give `api` and `reconcile` the same value."""
-    min_upload_bytes_per_s: Bytes = Field(1000, ge=0)
+    min_upload_bytes_per_s: Bytes = Field(default=1000, ge=0)
     """The minimum average speed of an upload.
 
     After 30 seconds, the API aborts slower uploads. The default is slower than any phone. 0 turns
     the limit off.
     """
-    storage_reserve_bytes: Bytes = Field(1024 * MIB, ge=0)
+    storage_reserve_bytes: Bytes = Field(default=1024 * MIB, ge=0)
     """The API refuses uploads when the photo storage has less free space than this, so that
     accepted photos can still be processed. The default has room for a hundred uploads of 4 MB and
     their renditions.
     """
 
 
-class AccessSettings(Section):
+class AccessSettings(Section, frozen=True):
     """Access control.
 
     Everybody may call the API unless you configure keys or trusted proxies. See
@@ -203,11 +203,11 @@ class AccessSettings(Section):
     `PHOTO_TRUSTED_PROXIES`."""
     api_key: SecretStr | None = None
     """The key that commands such as `submit` send to the service."""
-    signing_secrets: Secrets = Field((), max_length=2)
+    signing_secrets: Secrets = Field(default=(), max_length=2)
     """One or two secrets for signed picture URLs, each of at least 16 characters. The first one
     signs, and both are accepted. Use the same value for all roles. Default: a random secret, which
     the service keeps in its database."""
-    signing_lifetime_s: Seconds = Field(86_400, ge=60, le=30 * 86_400)
+    signing_lifetime_s: Seconds = Field(default=86_400, ge=60, le=30 * 86_400)
     """The longest time for which a signed URL is valid. It is valid for at least half of this time.
     """
 
@@ -235,23 +235,23 @@ class AccessSettings(Section):
         return {} if key is None else {"Authorization": f"Bearer {key.get_secret_value()}"}
 
 
-class WorkSettings(Section):
+class WorkSettings(Section, frozen=True):
     """Workers and models."""
 
-    concurrency: int = Field(1, ge=1, le=256)
+    concurrency: int = Field(default=1, ge=1, le=256)
     """The number of photos that a stage processes at once, each in a child process. It is also the
     number of concurrent events for subscribers that set no limit of their own. `archive` takes at
     least 8."""
-    max_pixels: Pixels = Field(110_000_000, ge=1)
+    max_pixels: Pixels = Field(default=110_000_000, ge=1)
     """The largest accepted image, in pixels. The default admits photos from 108-megapixel phones.
     """
-    stage_timeout_s: Seconds = Field(60, gt=0, le=86_400)
+    stage_timeout_s: Seconds = Field(default=60, gt=0, le=86_400)
     """The time limit for one photo in one stage; loading the models does not count. With the
     default of `PHOTO_CONSUMER_TIMEOUT_S`, it can be at most 690 seconds."""
-    stage_memory_bytes: Bytes = Field(2048 * MIB, ge=256 * MIB)
+    stage_memory_bytes: Bytes = Field(default=2048 * MIB, ge=256 * MIB)
     """The address space of a child process. Libraries get 96 MiB more, the image model 160 MiB,
     the OCR model 256 MiB, and the NSFW model 1.5 times its size."""
-    consumer_timeout_s: Seconds = Field(1800, ge=600, le=7 * 86_400)
+    consumer_timeout_s: Seconds = Field(default=1800, ge=600, le=7 * 86_400)
     """RabbitMQ's `consumer_timeout`. Set it if your broker uses another value. RabbitMQ redelivers
     messages that are not acknowledged in this time, so workers acknowledge or requeue them before
     it ends.
@@ -272,7 +272,7 @@ class WorkSettings(Section):
     unsafe_model: str | None = None
     """The NSFW model: a folder, a Hugging Face repository as `owner/name` or `owner/name@revision`,
     or `open-nsfw`. See docs/reference/detection.md. Default: `Marqo/nsfw-image-detection-384`."""
-    unsafe_labels: Phrases = Field(("nsfw",), min_length=1)
+    unsafe_labels: Phrases = Field(default=("nsfw",), min_length=1)
     """The classes of that classifier whose probabilities add up to the NSFW score, separated by
     commas, in any letter case. The built-in models ignore it."""
     ocr_model: FilePath | None = None
@@ -308,7 +308,7 @@ class WorkSettings(Section):
         return self
 
 
-class SearchSettings(Section):
+class SearchSettings(Section, frozen=True):
     """Search by description.
 
     The `search` role reads these settings. See docs/reference/search.md.
@@ -318,16 +318,16 @@ class SearchSettings(Section):
     """A PostgreSQL database with pgvector for the index, such as
     `postgresql://user:password@host/database`. It may list several hosts, or name a socket. Without
     it, the index is in memory. See docs/operations/pgvector.md."""
-    search_max_photos: int = Field(1_000_000, ge=1)
+    search_max_photos: int = Field(default=1_000_000, ge=1)
     """The largest number of photos in the in-memory index."""
-    min_match: float = Field(-8, ge=-16, le=10)
+    min_match: float = Field(default=-8, ge=-16, le=10)
     """The lowest score of a hit for `about`, on the model's logit scale. With `-5`, you get fewer
     but more reliable hits."""
-    min_similar: float = Field(0.75, ge=0, le=1)
+    min_similar: float = Field(default=0.75, ge=0, le=1)
     """The lowest `score` (cosine similarity) of a similar photo."""
 
 
-class SigningSettings(Section):
+class SigningSettings(Section, frozen=True):
     """Content Credentials.
 
     To get a certificate, see docs/reference/content-credentials.md.
@@ -346,7 +346,7 @@ class SigningSettings(Section):
         return self
 
 
-class NotifySettings(Section):
+class NotifySettings(Section, frozen=True):
     """Webhooks and cache purges.
 
     The `notify` role reads these settings. See docs/reference/webhooks.md.
@@ -354,13 +354,15 @@ class NotifySettings(Section):
 
     webhook_urls: WebhookUrls = ()
     """A list of the URLs that receive webhooks."""
-    webhook_secret: SecretStr | None = Field(None, min_length=16)
+    webhook_secret: SecretStr | None = Field(default=None, min_length=16)
     """The secret that signs webhooks: `whsec_` followed by base64, at least 16 characters. Required
     with `PHOTO_WEBHOOK_URLS`. To rotate it, set two secrets: `OLD,NEW`."""
     webhook_allowed_networks: Networks = ()
     """A list of private networks that webhooks may reach, such as `10.1.0.0/16,fd00::/8`."""
     webhook_retry_delays_s: Delays = Field(
-        (5, 300, 1800, 7200, 18_000, 36_000, 50_400, 72_000, 86_400), min_length=1, max_length=10
+        default=(5, 300, 1800, 7200, 18_000, 36_000, 50_400, 72_000, 86_400),
+        min_length=1,
+        max_length=10,
     )
     """Up to ten delays before retries, each at most a day. The default is the schedule that
     Standard Webhooks suggests: it lasts three days, so a receiver can be repaired after a weekend.
@@ -373,7 +375,7 @@ class NotifySettings(Section):
     """
     purge_token: SecretStr | None = None
     """The CDN's API token. It is sent to each of `PHOTO_PURGE_URLS`."""
-    purge_batch: int | None = Field(None, ge=1, le=100)
+    purge_batch: int | None = Field(default=None, ge=1, le=100)
     """The most photo ids in one purge request, for all of `PHOTO_PURGE_URLS`. Default: 100 for
     Cloudflare, Fastly and the supplied Varnish configuration, otherwise 1."""
 
@@ -386,7 +388,7 @@ class NotifySettings(Section):
         return self
 
 
-class ArchiveSettings(Section):
+class ArchiveSettings(Section, frozen=True):
     """Archive.
 
     The `archive` role reads these settings. See docs/operations/archive.md.
@@ -400,7 +402,7 @@ class ArchiveSettings(Section):
     """
 
 
-class ProcessSettings(Section):
+class ProcessSettings(Section, frozen=True):
     """Presets, shutdown and logging."""
 
     settings_file: FilePath | None = None
@@ -409,10 +411,10 @@ class ProcessSettings(Section):
     presets_file: FilePath | None = None
     """A TOML file with your presets. The API reloads it when it changes, and on SIGHUP. See
     docs/reference/presets.md."""
-    embedded_port: int = Field(0, ge=0, le=65_000)
+    embedded_port: int = Field(default=0, ge=0, le=65_000)
     """The first of 20 ports that the embedded servers use. With 0, they choose ports between 20000
     and 32000."""
-    shutdown_grace_s: Seconds = Field(30, ge=0, le=3600)
+    shutdown_grace_s: Seconds = Field(default=30, ge=0, le=3600)
     """The time that photos and requests in progress get to finish after SIGTERM."""
     log_format: LogFormat = Field(
         default_factory=lambda: "console" if sys.stderr.isatty() else "json"

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable
 from contextlib import suppress
-from typing import Self
+from typing import Self, override
 
 
 class UrlInFile(str):
@@ -20,6 +20,7 @@ class UrlInFile(str):
         instance._read = read
         return instance
 
+    @override
     def __reduce__(self) -> tuple[type[Self], tuple[str, Callable[[], str]]]:
         return type(self), (str(self), self._read)  # additional API processes get it by pickle
 

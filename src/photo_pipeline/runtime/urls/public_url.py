@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from math import ceil
-from typing import Final, Self
+from typing import Final, Self, override
 
 from yarl import URL
 
@@ -20,6 +20,7 @@ class PublicUrl:
     text: str = ""
     signer: Signer = field(default_factory=Signer)  # signs picture URLs
 
+    @override
     def __str__(self) -> str:
         return self.text
 

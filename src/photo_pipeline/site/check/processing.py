@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Collection, Sequence
+from copy import replace
 from datetime import UTC, datetime
 from typing import Final
 
@@ -105,7 +106,7 @@ async def check_stages(stages: Sequence[str], settings: WorkSettings) -> Finding
     if repository:
         return warning(f"{repository} is neither a downloaded model nor a folder", DOWNLOAD_REMEDY)
     try:
-        async with sandbox(stages, settings.model_copy(update={"concurrency": 1})) as pool:
+        async with sandbox(stages, replace(settings, concurrency=1)) as pool:
             missing_detectors = {
                 name: why for stage in stages for name, why in load(stage).missing().items()
             }

@@ -13,6 +13,7 @@ import os
 import shutil
 from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
+from copy import replace
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final, Self
@@ -101,7 +102,7 @@ async def finish(move: Move) -> None:
 
         id_files = await read_id_files(FileBlobs(move.volume))
         texts = _texts(id_files)
-        progress = progress.model_copy(update={"copied_markers": progress.copied_markers | texts})
+        progress = replace(progress, copied_markers=progress.copied_markers | texts)
         progress.write(move.volume)  # first, so that no id file in the bucket is unknown
         await open_blobs(move.url).write_all(id_files)
 
@@ -131,7 +132,7 @@ async def retire(move: Move) -> None:
                     "site/settings.env, and repeat the command"
                 )
             is_backed_up = await _was_backed_up(move, progress)
-            progress.model_copy(update={"is_backed_up": is_backed_up}).write(move.volume)
+            replace(progress, is_backed_up=is_backed_up).write(move.volume)
             moved.mkdir()
         for path in sorted(move.volume.iterdir()):
             if path.name not in _NOT_RETIRED and not (moved / path.name).exists():

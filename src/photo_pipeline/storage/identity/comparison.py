@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import datetime, timedelta
-from typing import Final, Never
+from typing import Final, Never, override
 from uuid import uuid4
 
 import structlog
@@ -61,6 +61,7 @@ class Mismatch:
     remedy: str
     error: type[WrongStorageError] = WrongStorageError
 
+    @override
     def __str__(self) -> str:
         return f"{self.reason}. To correct it, {self.remedy}."
 

@@ -10,7 +10,7 @@ got a generation, or a dump that was loaded without ``restore``.
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Final, Self
+from typing import Final, Self, override
 from uuid import uuid4
 
 from photo_pipeline.errors import MissingBlobError
@@ -51,6 +51,7 @@ class Generation:
         """
         return self != other and self.number >= other.number
 
+    @override
     def __str__(self) -> str:
         return f"{self.number}-{self.id}"
 

@@ -10,7 +10,7 @@ from contextlib import closing, contextmanager, suppress
 from datetime import datetime
 from functools import partial
 from io import FileIO
-from itertools import product
+from itertools import batched, product
 from pathlib import Path
 from typing import BinaryIO, Final
 from uuid import uuid4
@@ -143,8 +143,7 @@ class FileBlobs:
         folders = [self._root / kind / shard for kind in (ORIGINALS, RENDITIONS)]
         with os_errors(f"shard {shard}"):
             while photo_ids := await asyncio.to_thread(_next_names, folders, after):
-                for start in range(0, len(photo_ids), _PHOTOS_PER_CALL):
-                    batch = photo_ids[start : start + _PHOTOS_PER_CALL]
+                for batch in batched(photo_ids, _PHOTOS_PER_CALL):
                     old_files = await asyncio.to_thread(
                         _old_keys_by_photo, self._root, folders, batch, before
                     )

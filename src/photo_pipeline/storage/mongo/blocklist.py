@@ -6,6 +6,7 @@ its hashes as it is, mirrored, turned, and without its borders.
 """
 
 from collections.abc import Mapping, Sequence
+from itertools import batched
 from typing import Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel, ReplaceOne
@@ -127,11 +128,8 @@ class MongoBlocklist:
     async def put(self, pictures: Sequence[BlocklistEntry]) -> int:
         """Store *pictures*, replacing entries with the same ids; return how many are new."""
         added = 0
-        for start in range(0, len(pictures), _BATCH):
-            writes = [
-                ReplaceOne({"_id": each.id}, _document(each), upsert=True)
-                for each in pictures[start : start + _BATCH]
-            ]
+        for batch in batched(pictures, _BATCH):
+            writes = [ReplaceOne({"_id": each.id}, _document(each), upsert=True) for each in batch]
             with client.mongo_errors():
                 result = await self._collection.bulk_write(writes, ordered=False)
             added += result.upserted_count

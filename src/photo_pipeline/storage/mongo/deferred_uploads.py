@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Sequence
 from datetime import timedelta
+from itertools import batched
 from typing import Final
 
 from pymongo import ASCENDING
@@ -76,9 +77,9 @@ class MongoDeferredUploads:
     async def positions(self, photo_ids: Sequence[str]) -> dict[str, Position]:
         """Return the positions of those photos that have started and not yet finished."""
         positions: dict[str, Position] = {}
-        for start in range(0, len(photo_ids), _MAX_IDS):
+        for batch in batched(photo_ids, _MAX_IDS):
             # Filter only by id: another condition could make MongoDB scan all queued photos.
-            matching = {"_id": {"$in": list(photo_ids[start : start + _MAX_IDS])}}
+            matching = {"_id": {"$in": list(batch)}}
             positions |= _positions(await client.find_all(self._photos, matching, _PROGRESS))
         return positions
 

@@ -6,6 +6,7 @@ numbered "lists" of PHOTOS_PER_LIST ids each.
 
 import json
 from collections.abc import AsyncIterator, Collection, Mapping, Sequence
+from copy import replace
 from datetime import datetime, timedelta
 from math import ceil
 from typing import Any, Final
@@ -180,7 +181,7 @@ class MongoJobs:
 
     async def save(self, job: StoredJob) -> StoredJob | None:
         """Store the next state of a job; return None if it has changed since it was read."""
-        next_state = job.model_copy(update={"revision": job.revision + 1})
+        next_state = replace(job, revision=job.revision + 1)
         unchanged = {"_id": job.id, "revision": job.revision}
         is_saved = await client.update_one(self._jobs, unchanged, {"$set": _state(next_state)})
         return next_state if is_saved else None

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator, Iterable
 from contextlib import asynccontextmanager
+from itertools import batched
 from typing import Final
 
 import structlog
@@ -45,8 +46,7 @@ async def write_recovery_records(records: Iterable[RecoveryRecord], blobs: Blobs
     """Store the *records* that the storage lacks; return how many. May raise a RetryableError."""
     pending = list(records)
     written = 0
-    for start in range(0, len(pending), CONCURRENT_WRITES):
-        batch = pending[start : start + CONCURRENT_WRITES]
+    for batch in batched(pending, CONCURRENT_WRITES):
         were_missing = await asyncio.gather(*(write_recovery_record(each, blobs) for each in batch))
         written += sum(were_missing)
     return written

@@ -1,6 +1,7 @@
 """Restrict the small stores to one owner."""
 
 from collections.abc import Sequence
+from copy import replace
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -58,9 +59,7 @@ class OwnerDownloads:
     _owner: str
 
     async def add(self, download: Download) -> None:
-        await self._downloads.add(
-            download.model_copy(update={"owner_hash": owner_hash(self._owner)})
-        )
+        await self._downloads.add(replace(download, owner_hash=owner_hash(self._owner)))
 
     async def find(self, download_id: str) -> Download | None:
         found = await self._downloads.find(download_id)

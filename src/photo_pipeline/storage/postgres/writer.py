@@ -4,6 +4,7 @@ import struct
 from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from datetime import datetime
+from itertools import batched
 from typing import Final, NamedTuple
 
 from photo_pipeline.domain.rules.vectors import DIMENSIONS
@@ -132,8 +133,7 @@ class LockedTables:
         await self._register_halfvec()
         await self.connection.execute("BEGIN")
         await self.connection.execute("DELETE FROM photo_vectors WHERE id = ANY($1)", old_ids)
-        for start in range(0, len(new_rows), ROWS_PER_STATEMENT):
-            rows = new_rows[start : start + ROWS_PER_STATEMENT]
+        for rows in batched(new_rows, ROWS_PER_STATEMENT):
             await self.connection.copy_records_to_table("photo_vectors", records=rows)
         growth = len(new_rows) - len(old_ids)
         await self.connection.execute("UPDATE photo_vectors_state SET size = size + $1", growth)

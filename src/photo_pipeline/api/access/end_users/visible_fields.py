@@ -5,6 +5,7 @@ do they see the scores and rules of moderation, which would help to tune a pictu
 """
 
 from collections.abc import Mapping
+from copy import replace
 from datetime import datetime
 from functools import cache
 from http import HTTPStatus
@@ -158,7 +159,7 @@ def _links_in_trash(links: LinksDocument, user: EndUser) -> LinksDocument:
     """Return *links* with the thumbnail only if *user* may restore the photo."""
     if user.owner and links.owner_may_restore:
         return links
-    return links.model_copy(update={"thumbnail": None})
+    return replace(links, thumbnail=None)
 
 
 def visible_message(error: errors.PhotoPipelineError, user: EndUser | None) -> str:

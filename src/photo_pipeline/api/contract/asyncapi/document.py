@@ -3,7 +3,7 @@
 import json
 from collections.abc import Iterator
 from functools import cache
-from typing import Final
+from typing import Final, override
 from urllib.parse import urlsplit
 
 from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue
@@ -114,6 +114,7 @@ def _api_server(public_url: PublicUrl) -> Json:
 class _Draft7(GenerateJsonSchema):
     """Write tuples as in JSON Schema draft 7, which AsyncAPI uses."""
 
+    @override
     def tuple_schema(self, schema: core_schema.TupleSchema) -> JsonSchemaValue:
         described = super().tuple_schema(schema)
         if (items := described.pop("prefixItems", None)) is not None:

@@ -1,7 +1,7 @@
 """Write the schemas of models so that client generators understand them."""
 
 import json
-from typing import Any, Final
+from typing import Any, Final, override
 
 from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue
 from pydantic_core import core_schema
@@ -21,6 +21,7 @@ _BOUNDS: Final = {
 class ClientSchema(GenerateJsonSchema):
     """The schemas of bodies."""
 
+    @override
     def generate_inner(self, schema: Any) -> JsonSchemaValue:
         """Give Pydantic's bounds their JSON Schema names; add the default to the description."""
         pydantic_schema = super().generate_inner(schema)
@@ -32,10 +33,12 @@ class ClientSchema(GenerateJsonSchema):
             json_schema["description"] = text.lstrip()
         return json_schema
 
+    @override
     def tuple_schema(self, schema: core_schema.TupleSchema) -> JsonSchemaValue:
         """Add ``items``, because many tools do not know ``prefixItems``."""
         return {"items": {}, **super().tuple_schema(schema)}
 
+    @override
     def literal_schema(self, schema: core_schema.LiteralSchema) -> JsonSchemaValue:
         """Avoid a constant number, for which openapi-python-client writes invalid code."""
         json_schema = super().literal_schema(schema)
@@ -43,6 +46,7 @@ class ClientSchema(GenerateJsonSchema):
             json_schema["enum"] = [json_schema.pop("const")]
         return json_schema
 
+    @override
     def default_schema(self, schema: core_schema.WithDefaultSchema) -> JsonSchemaValue:
         """Rename ``default`` to DEFAULT. Omit a null default, which only means "optional"."""
         json_schema = super().default_schema(schema)
@@ -54,6 +58,7 @@ class ClientSchema(GenerateJsonSchema):
 class QuerySchema(ClientSchema):
     """The schemas of query parameters."""
 
+    @override
     def nullable_schema(self, schema: core_schema.NullableSchema) -> JsonSchemaValue:
         """Omit null, which a query parameter cannot be."""
         return self.generate_inner(schema["schema"])

@@ -31,7 +31,7 @@ class DiscardBody(BaseModel, frozen=True, extra="forbid"):
     """Selects the open dead letters with the error fingerprint *fingerprint*, or those in *ids*."""
 
     fingerprint: _Name | None = None
-    ids: tuple[_Name, ...] = Field((), max_length=MAX_DISCARDED)
+    ids: tuple[_Name, ...] = Field(default=(), max_length=MAX_DISCARDED)
 
     @model_validator(mode="after")
     def _has_one_selection(self) -> Self:

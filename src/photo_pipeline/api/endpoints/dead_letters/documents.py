@@ -20,6 +20,7 @@ from photo_pipeline.domain.messages.dead_letters.records import (
 )
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.views.document import BATCH_MEANS, FOLDER_MEANS, UPLOADED_BY_MEANS
+from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.storage.estimates import EXACT_UP_TO, any_estimated
 from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterRecordGroup
 
@@ -47,10 +48,10 @@ class DeadLetter(BaseModel):
     fingerprint: str = Field(description="Equal for failures with the same cause.")
     photo_id: str | None = Field(description="Null if the message names no photo.")
     filename: str | None = Field(description="The name of the uploaded file.")
-    uploaded_by: str | None = Field(None, description=UPLOADED_BY_MEANS)
-    owner: str | None = Field(None, description="The photo's owner.")
-    folder: str | None = Field(None, description=FOLDER_MEANS)
-    batch: str | None = Field(None, description=BATCH_MEANS)
+    uploaded_by: str | None = Field(default=None, description=UPLOADED_BY_MEANS)
+    owner: str | None = Field(default=None, description="The photo's owner.")
+    folder: str | None = Field(default=None, description=FOLDER_MEANS)
+    batch: str | None = Field(default=None, description=BATCH_MEANS)
     metadata: Mapping[str, Any] = Field(
         default_factory=dict, description="Your own data about the photo."
     )
@@ -118,9 +119,9 @@ class DeadLetterFile(BaseModel):
     message: DeadMessage
     history: list[CaseEntry] = Field(description="Replays and discards.")
     erased_at: datetime | None = Field(
-        None,
+        default=None,
         description="When the message was cleared because the photo was deleted.",
-        exclude_if=lambda at: at is None,
+        exclude_if=is_none,
     )
 
 

@@ -27,20 +27,21 @@ class DeadLetterQuery(paging.PageQuery):
     """The query parameters of the list of dead letters."""
 
     fingerprint: Several[Annotated[str, _NAME]] = Field(
-        (), description="Only dead letters with this error fingerprint, which stands for one fault."
+        default=(),
+        description="Only dead letters with this error fingerprint, which stands for one fault.",
     )
     stage: Several[Annotated[str, _NAME]] = Field(
-        (),
+        default=(),
         description="Only dead letters of this stage, or of a subscriber's queue "
         "(`processed_images.NAME`).",
     )
     photo_id: Several[Annotated[str, _NAME]] = Field(
-        (), description="Only dead letters about this photo."
+        default=(), description="Only dead letters about this photo."
     )
     state: Several[Annotated[str, OneOf([*CaseState, _ANY_STATE])]] = Field(
-        (CaseState.OPEN.value,), description="Only dead letters in this state."
+        default=(CaseState.OPEN.value,), description="Only dead letters in this state."
     )
-    cursor: paging.TimeCursor = Field(None, description=paging.CURSOR)
+    cursor: paging.TimeCursor = Field(default=None, description=paging.CURSOR)
 
 
 class DeadLetterPage(BaseModel):

@@ -5,6 +5,7 @@ message from RabbitMQ. A crash in between leaves an open record or a leftover me
 nothing.
 """
 
+from copy import replace
 from typing import Final
 
 import structlog
@@ -46,7 +47,7 @@ MAX_REFUSALS: Final = 100  # listed in a response
 class ReplayBody(BaseModel, frozen=True, extra="forbid"):
     """Selects open dead letters by ``fingerprint``, or all of them. ``dry_run`` tests only one."""
 
-    fingerprint: str | None = Field(None, max_length=100)
+    fingerprint: str | None = Field(default=None, max_length=100)
     dry_run: bool = False
 
 
@@ -67,7 +68,7 @@ class Replayed(BaseModel):
     replayed: list[str] = Field(description="The ids of the replayed dead letters.")
     refused: list[RefusedReplay] = Field(description=f"At most the first {MAX_REFUSALS}.")
     more: bool = Field(description="Whether more dead letters match.")
-    trial: DeadLetterTrial | None = Field(None, description="The result of a dry run.")
+    trial: DeadLetterTrial | None = Field(default=None, description="The result of a dry run.")
 
 
 @Endpoint("POST /dead/{id}/replay", OPERATE, OPERATION)
@@ -147,7 +148,7 @@ async def _restart(services: Services, record: DeadLetterRecord) -> int | None:
                 if stored_photo and (stored_photo.held or stored_photo.private):
                     # The old event may show pictures that are now hidden.
                     document = status_document(stored_photo, services.publisher.public_url)
-                    body = event.model_copy(update={"photo": document}).encode()
+                    body = replace(event, photo=document).encode()
                 await _publish_again(services, record, event.event_id, body)
                 return None
             case replay.NotifyDeletion(photo):

@@ -5,7 +5,7 @@ and *preserve* the photo. A preserved photo keeps its files as evidence, even if
 """
 
 from collections.abc import Collection, Mapping
-from dataclasses import replace
+from copy import replace
 from functools import partial
 from typing import Annotated, Final
 
@@ -49,6 +49,7 @@ from photo_pipeline.domain.values.moderation import BY_A_PERSON, Gate, Moderatio
 from photo_pipeline.domain.values.status import VERDICT_EVENTS, EventType, PhotoStatus
 from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.runtime.http.validation import OneOf, read_body
+from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.operations.blocklist_matching import find_label
 from photo_pipeline.storage.operations.recovery_records import try_to_record
@@ -74,20 +75,22 @@ class ReviewBody(BaseModel, frozen=True, extra="forbid"):
     """A verdict, who gives it, and why."""
 
     verdict: Annotated[str, OneOf(("approve", "reject", DISMISS, UNDECIDED))] | None = Field(
-        None, description="Required, unless the request only changes `preserve_until`."
+        default=None, description="Required, unless the request only changes `preserve_until`."
     )
     by: (
         Annotated[str, StringConstraints(strip_whitespace=True, min_length=1, max_length=MAX_BY)]
         | None
-    ) = Field(None, description="Who decides; required unless the API knows the caller.")
-    reason: str | None = Field(None, max_length=MAX_REASON, description="End users never see it.")
+    ) = Field(default=None, description="Who decides; required unless the API knows the caller.")
+    reason: str | None = Field(
+        default=None, max_length=MAX_REASON, description="End users never see it."
+    )
     statement: str | None = Field(
-        None,
+        default=None,
         max_length=MAX_STATEMENT,
         description="Plain text for the owner, who sees it as `moderation.statement`.",
     )
     known: Label | None = Field(
-        None,
+        default=None,
         description="With `reject`: also add this picture to the blocklist, with this label, such "
         "as `spam`.",
     )
@@ -97,7 +100,7 @@ class ReviewBody(BaseModel, frozen=True, extra="forbid"):
         "reason and statement, and reports similar photos.",
     )
     preserve_until: PreserveUntil | None = Field(
-        None,
+        default=None,
         description="Keep the original until this time, or until the end of this day in UTC. Null "
         "ends a preservation. Without this field, it stays as it is.",
     )
@@ -129,11 +132,13 @@ class ReviewBody(BaseModel, frozen=True, extra="forbid"):
             )
 
 
-class Reviewed(StatusDocument):
+class Reviewed(StatusDocument, frozen=True):
     """The status document after a decision."""
 
     job: str | None = Field(
-        None, description="With `copies`: the id of the job.", exclude_if=lambda job: job is None
+        default=None,
+        description="With `copies`: the id of the job.",
+        exclude_if=is_none,
     )
     ignored: Ignored = ()
 
@@ -268,7 +273,7 @@ async def _detach_old_entry(photo: Photo, services: Services) -> None:
     if entry and entry.sha256 != photo.sha256:
         unique_suffix = entry.sort_key[-12:]  # the last group of digits of a UUID
         own_id = f"{photo.id}-{unique_suffix}"
-        detached = entry.model_copy(update={"id": own_id})
+        detached = replace(entry, id=own_id)
         await blocklist.put([detached])
         await try_to_record([blocking_of(detached)], services.blobs)
         await blocklist.remove(photo.id)

@@ -27,17 +27,19 @@ class DecisionQuery(paging.PageQuery):
     """The query parameters of the list of decisions."""
 
     verdict: Several[Annotated[str, OneOf(BY_A_PERSON)]] = Field(
-        (), description="Only decisions with this verdict."
+        default=(), description="Only decisions with this verdict."
     )
     by: Annotated[str, StringConstraints(strip_whitespace=True, max_length=MAX_BY)] | None = Field(
-        None,
+        default=None,
         description="Only decisions of this moderator, with the name that the list shows in `by`.",
     )
-    owner: OwnerId | None = Field(None, description="Only decisions about this owner's photos.")
-    id: Annotated[str, StringConstraints(strip_whitespace=True, to_lower=True)] | None = Field(
-        None, description="Only the decision about the photo with this id."
+    owner: OwnerId | None = Field(
+        default=None, description="Only decisions about this owner's photos."
     )
-    cursor: paging.TimeCursor = Field(None, description=paging.CURSOR)
+    id: Annotated[str, StringConstraints(strip_whitespace=True, to_lower=True)] | None = Field(
+        default=None, description="Only the decision about the photo with this id."
+    )
+    cursor: paging.TimeCursor = Field(default=None, description=paging.CURSOR)
 
 
 class Decision(DecisionDocument):

@@ -22,7 +22,7 @@ class ReviewQuery(PhotoPageQuery):
     """The query parameters of the review list."""
 
     cause: Several[Annotated[str, OneOf(ReviewCause)]] = Field(
-        (),
+        default=(),
         description="Only photos that wait for this cause. `detection` includes the blocklist, and "
         "presets that hold every photo.",
     )

@@ -38,13 +38,16 @@ class ReportBody(BaseModel, frozen=True, extra="forbid"):
     """Why a moderator should look at a photo."""
 
     kind: Annotated[str, OneOf(ReportKind)] = Field(
-        ReportKind.REPORT.value, description="`appeal`: the owner disputes that it is not served."
+        default=ReportKind.REPORT.value,
+        description="`appeal`: the owner disputes that it is not served.",
     )
     reason: str | None = Field(
-        None, max_length=MAX_REASON, description="Plain text for moderators. No owner sees it."
+        default=None,
+        max_length=MAX_REASON,
+        description="Plain text for moderators. No owner sees it.",
     )
     reference: str | None = Field(
-        None,
+        default=None,
         max_length=MAX_REFERENCE,
         coerce_numbers_to_str=True,
         description="Your id for the report, such as a ticket number. If the photo has ever had a "
@@ -54,14 +57,14 @@ class ReportBody(BaseModel, frozen=True, extra="forbid"):
         default=False, description="`true`: do not serve the photo until a moderator has decided."
     )
     preserve_until: PreserveUntil | None = Field(
-        None,
+        default=None,
         description="Keep the reported file until this time, or until the end of this day in UTC, "
         "even if its owner deletes the photo. It cannot be replaced meanwhile. A longer "
         "preservation stays.",
     )
 
 
-class Reported(StatusDocument):
+class Reported(StatusDocument, frozen=True):
     """The status document after a report."""
 
     ignored: Ignored = ()

@@ -27,10 +27,13 @@ class BatchQuery(PhotoPageQuery):
     """The query parameters of the list of batches."""
 
     id: tuple[Annotated[str, BeforeValidator(parse_batch_term)], ...] = Field(
-        (), max_length=200, description="Only the batch with this id.", examples=["order-7"]
+        default=(), max_length=200, description="Only the batch with this id.", examples=["order-7"]
     )
     owner: tuple[OwnerId, ...] = Field(
-        (), max_length=200, description="Only count the photos of this owner.", examples=["ada"]
+        default=(),
+        max_length=200,
+        description="Only count the photos of this owner.",
+        examples=["ada"],
     )
 
 

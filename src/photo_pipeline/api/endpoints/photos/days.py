@@ -10,7 +10,7 @@ counted in an index, which is cheaper than reading its photos.
 import asyncio
 from bisect import bisect_left
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from copy import replace
 from datetime import date
 from functools import cache
 from statistics import fmean
@@ -36,6 +36,7 @@ from photo_pipeline.api.services.search.photo_query import (
 from photo_pipeline.api.services.search.visitor_search import ViewedTerms, read_search
 from photo_pipeline.domain.values.search.taken_order import TakenKey
 from photo_pipeline.runtime.http.validation import OneOf, Several
+from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.runtime.text.user_input import clean, find_word
 
 UPLOADED: Final = "uploaded"
@@ -64,18 +65,18 @@ class DayQuery(ViewedTerms, OrderedPageQuery):
     """The query parameters of the list of days."""
 
     by: Annotated[str, OneOf((UPLOADED, TAKEN))] = Field(
-        UPLOADED,
+        default=UPLOADED,
         description="With `taken`, photos are grouped by the local date taken, and `zone` "
         "has no effect. "
         "The cursors are for `GET /photos?order=taken`.",
     )
     zone: Annotated[str, BeforeValidator(_parse_zone)] = Field(
-        "UTC",
+        default="UTC",
         description="The time zone in which days begin, by its name in the IANA database.",
         examples=["Europe/Berlin"],
     )
     day: Several[date] = Field(
-        (), description="Only these days, such as `2026-12-24`.", examples=["2026-12-24"]
+        default=(), description="Only these days, such as `2026-12-24`.", examples=["2026-12-24"]
     )
 
 
@@ -102,8 +103,8 @@ class DayPage(BaseModel):
     incomplete: bool = optional_flag(INCOMPLETE)
     ambiguous_words: list[str] = ambiguous_words_field()
     undated: Undated | None = Field(
-        None,
-        exclude_if=lambda undated: undated is None,
+        default=None,
+        exclude_if=is_none,
         description="Only on the last page of `by=taken`, if there are such photos.",
     )
 
@@ -144,7 +145,7 @@ async def _fill_page(calendar: Calendar, query: DayQuery) -> DayPage:
     while page.incomplete and monotonic() < deadline:
         # If the page is already full, the limit is 0: the step only looks for a following day.
         more = await _step(calendar, page.next_cursor, query.limit - len(page.items))
-        page = more.model_copy(update={"items": [*page.items, *more.items]})
+        page = replace(more, items=[*page.items, *more.items])
     page.ambiguous_words = query.ambiguous_words()
     return page
 

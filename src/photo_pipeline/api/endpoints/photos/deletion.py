@@ -23,6 +23,7 @@ from photo_pipeline.domain.views.document import RESTORABLE_MEANS
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import parse_query
+from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.storage.operations.recovery_records import try_to_record
 from photo_pipeline.storage.photos import mark_deleted
 
@@ -41,10 +42,12 @@ class Deleted(BaseModel):
     id: str = Field(description="The photo's id.")
     status: PhotoStatus
     restorable_until: datetime | None = Field(
-        None, description=RESTORABLE_MEANS, exclude_if=lambda until: until is None
+        default=None, description=RESTORABLE_MEANS, exclude_if=is_none
     )
     job: str | None = Field(
-        None, description="With `erase`: the id of the job.", exclude_if=lambda job: job is None
+        default=None,
+        description="With `erase`: the id of the job.",
+        exclude_if=is_none,
     )
     ignored: Ignored = ()
 

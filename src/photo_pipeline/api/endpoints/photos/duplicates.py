@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from datetime import datetime
-from typing import Final
+from typing import Any, Final
 
 from aiohttp import hdrs, web
 from pydantic import BaseModel, Field
@@ -55,7 +55,9 @@ class Duplicates(BaseModel):
 
     id: str = Field(description="The id of the compared photo.")
     exact: list[Duplicate] = Field(description="Photos with the same bytes, newest first.")
-    exact_count: int = Field(0, description="How many there are, including those beyond the list.")
+    exact_count: int = Field(
+        default=0, description="How many there are, including those beyond the list."
+    )
     near: list[NearDuplicate] | None = Field(
         description="Photos with other bytes that look alike, most similar first. "
         "Null until detection has finished."
@@ -124,7 +126,7 @@ def _hash(photo: Photo) -> str:
     return "0"  # a near duplicate always has a hash
 
 
-def _summary(photo: Photo, public_url: PublicUrl) -> dict[str, object]:
+def _summary(photo: Photo, public_url: PublicUrl) -> dict[str, Any]:
     return {
         "id": photo.id,
         "filename": photo.filename,

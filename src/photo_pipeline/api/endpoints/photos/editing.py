@@ -2,8 +2,9 @@
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
+from copy import replace
 from datetime import datetime
-from typing import Annotated, Any, Final, Literal, Self
+from typing import Annotated, Any, Final, Literal
 
 import structlog
 from aiohttp import web
@@ -72,35 +73,36 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
     """The new values. Null removes a value, and an omitted field stays unchanged."""
 
     alt_text: str | None = Field(
-        None, max_length=fields.MAX_ALT_TEXT_LENGTH, description="Text for screen readers."
+        default=None, max_length=fields.MAX_ALT_TEXT_LENGTH, description="Text for screen readers."
     )
-    title: _Text | None = Field(None, description="A short name.")
-    headline: _Text | None = Field(None, description="A summary in one line.")
-    caption: _Text | None = Field(None, description="What the photo shows.")
+    title: _Text | None = Field(default=None, description="A short name.")
+    headline: _Text | None = Field(default=None, description="A summary in one line.")
+    caption: _Text | None = Field(default=None, description="What the photo shows.")
     keywords: list[_Text] | None = Field(
-        None, description=f"At most {MAX_KEYWORDS}, with {MAX_KEYWORDS_LENGTH} characters together."
+        default=None,
+        description=f"At most {MAX_KEYWORDS}, with {MAX_KEYWORDS_LENGTH} characters together.",
     )
-    creator: _Text | None = Field(None, description="The photographer.")
-    credit: _Text | None = Field(None, description="The credit line, shown in `details`.")
-    copyright: _Text | None = Field(None, description="The copyright notice.")
+    creator: _Text | None = Field(default=None, description="The photographer.")
+    credit: _Text | None = Field(default=None, description="The credit line, shown in `details`.")
+    copyright: _Text | None = Field(default=None, description="The copyright notice.")
     usage_terms: _Text | None = Field(
-        None, description="How the photo may be used, shown in `details`."
+        default=None, description="How the photo may be used, shown in `details`."
     )
     taken_at: _Text | None = Field(
-        None, description="Local time, such as `2019-07-14` or `2019-07-14T00:30:00+13:00`."
+        default=None, description="Local time, such as `2019-07-14` or `2019-07-14T00:30:00+13:00`."
     )
     folder: str | None = Field(
-        None,
+        default=None,
         description="Moves the photo to this folder, such as `Iceland/day 1`. At most "
         f"{MAX_FOLDER_LENGTH} characters.",
     )
     metadata: dict[str, Any] | None = Field(
-        None,
+        default=None,
         description="Replaces all of your own data about the photo, or is merged into it with "
         f"`{MERGE_PATCH}`. The result has the same limits as in uploads.",
     )
     owner: OwnerId | None = Field(
-        None,
+        default=None,
         description="Transfers the photo to this owner, if the owner's quota allows it. "
         "Needs `operate`. If the watermark has placeholders or the owner's logo, a run makes the "
         "pictures anew, as for a changed text. A transfer is refused while a replacement is "
@@ -119,11 +121,11 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
         "private. It is ignored whenever `private: false` would be.",
     )
 
-    def merged_into(self, photo: Photo) -> Self:
+    def merged_into(self, photo: Photo) -> Edits:
         """Return these edits, with their ``metadata`` merged into the metadata of *photo*."""
         if self.metadata is None:
             return self
-        return self.model_copy(update={"metadata": _merge(photo.metadata, self.metadata)})
+        return replace(self, metadata=_merge(photo.metadata, self.metadata))
 
     def values(self) -> dict[str, Any]:
         """Return the given fields as status documents store them.

@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from itertools import batched
 from typing import Annotated, Final
 
 from aiohttp import hdrs, web
@@ -24,6 +25,7 @@ from photo_pipeline.domain.values.search.terms import Tag
 from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import matching
+from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.storage.estimates import any_estimated
 from photo_pipeline.storage.photos import Selection
 
@@ -43,7 +45,7 @@ class LabelQuery(ViewedTerms, PageQuery):
         description="The prefix of the labels. Case does not matter.", examples=["ca"]
     )
     language: Annotated[str, matching(_LANGUAGE, "the code of a language, such as es")] = Field(
-        "en",
+        default="en",
         description="Also match the translations of labels into this language, and return them as "
         "`text`. The web UI has names in `es`.",
         examples=["es"],
@@ -55,9 +57,9 @@ class Label(BaseModel):
 
     name: str = Field(description="The value for the search parameter `label`.")
     text: str | None = Field(
-        None,
+        default=None,
         description="Its name in the requested `language`, if there is one.",
-        exclude_if=lambda text: text is None,
+        exclude_if=is_none,
     )
     photos: int = Field(description="The number of photos with this label.")
     estimated: bool = optional_flag(
@@ -140,9 +142,8 @@ async def _recount(
 ) -> Mapping[str, int | None]:
     """Count the photos of *selection* with each label, until a count takes too long."""
     counts: dict[str, int | None] = {}
-    for start in range(0, len(labels), RECOUNTED_AT_ONCE):
-        names = labels[start : start + RECOUNTED_AT_ONCE]
-        selections = (replace(selection, tags=(*selection.tags, name)) for name in names)
+    for names in batched(labels, RECOUNTED_AT_ONCE):
+        selections = (replace(selection, all_tags=(*selection.all_tags, name)) for name in names)
         recounted = await asyncio.gather(*map(services.stores.photos.counts.selected, selections))
         counts.update(zip(names, recounted, strict=True))
         if None in recounted:

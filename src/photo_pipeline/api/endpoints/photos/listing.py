@@ -4,7 +4,6 @@ import time
 from dataclasses import replace
 from enum import Enum, auto
 from functools import partial
-from operator import not_
 from typing import Annotated, Final, Literal
 
 from aiohttp import web
@@ -33,6 +32,7 @@ from photo_pipeline.domain.views.summary import Listed, PhotoSummary, without_re
 from photo_pipeline.domain.views.visitor import VisitorPhoto
 from photo_pipeline.errors import InvalidQueryError, SearchUnavailableError
 from photo_pipeline.runtime.http.validation import OneOf
+from photo_pipeline.runtime.omitted_fields import is_empty
 from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.storage.photos import ScopedPhotos, Selection
 
@@ -49,7 +49,7 @@ class ListQuery(ViewedTerms, OrderedPageQuery):
     """The query parameters of the list of photos."""
 
     about: Description = Field(
-        None,
+        default=None,
         description="What the photos show, in your own words and in any common language. The best "
         "matches come first, each with a `score`. The name of a tag, such as `people`, also finds "
         "the photos with that tag. Photos that are held, rejected, deleted or have "
@@ -59,7 +59,7 @@ class ListQuery(ViewedTerms, OrderedPageQuery):
         examples=["a dog on a beach"],
     )
     order: Annotated[str, OneOf((NEWEST, OLDEST, TAKEN, TAKEN_ASC, FILENAME))] = Field(
-        NEWEST,
+        default=NEWEST,
         description="The sort order: `newest` and `oldest` use the upload time. `taken` sorts by "
         "the local time taken, latest first, and `taken_asc` earliest first; both put photos "
         "without a date last. A share's default is `taken_asc`. "
@@ -86,7 +86,7 @@ class PhotoPage(BaseModel):
     )
     withheld_labels: list[str] = Field(
         default_factory=list,
-        exclude_if=not_,
+        exclude_if=is_empty,
         description="The labels in `label` or `q` that match no photo because they are withheld; "
         "see `PHOTO_ALLOWED_LABELS`. Missing if there are none.",
     )

@@ -56,14 +56,18 @@ class ReprocessBody(BaseModel, frozen=True, extra="forbid"):
     By default, all stages run with the photo's preset.
     """
 
-    from_stage: str | None = Field(None, max_length=100, description="The first stage to repeat.")
+    from_stage: str | None = Field(
+        default=None, max_length=100, description="The first stage to repeat."
+    )
     preset: str | None = Field(
-        None,
+        default=None,
         max_length=100,
         description="The preset to use from now on. An empty name keeps the photo's preset.",
     )
     alt_text: str | None = Field(
-        None, max_length=MAX_ALT_TEXT_LENGTH, description="Replaces the alt text of the photo."
+        default=None,
+        max_length=MAX_ALT_TEXT_LENGTH,
+        description="Replaces the alt text of the photo.",
     )
 
 

@@ -35,7 +35,7 @@ class SimilarQuery(ViewedTerms, PageQuery):
     """The query parameters of the list of similar photos."""
 
     cursor: Annotated[str | None, WithJsonSchema({"type": "string"})] = Field(
-        None, description=CURSOR
+        default=None, description=CURSOR
     )
 
 

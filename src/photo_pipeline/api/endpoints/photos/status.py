@@ -44,7 +44,7 @@ class StatusQuery(ViewQuery):
     """The query parameters of a status document."""
 
     wait: Annotated[float, BeforeValidator(parse_seconds)] = Field(
-        0,
+        default=0,
         ge=0,
         le=MAX_WAIT_S,
         description="Wait for the outcome, at most this many seconds. The response comes after "

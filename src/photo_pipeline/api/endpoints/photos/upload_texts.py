@@ -4,6 +4,7 @@ A photo's texts come in *layers*: the file's own metadata, a sidecar, the upload
 edits. Each layer overrides those before it. This endpoint changes only the sidecar and the form.
 """
 
+from copy import replace
 from typing import Any, Final, NamedTuple
 
 import structlog
@@ -46,17 +47,21 @@ class _ParsedTexts(NamedTuple):
 class UploadTexts(BaseModel, frozen=True, extra="forbid"):
     """The fields of the upload form. Null removes a value, and an omitted field stays unchanged."""
 
-    alt_text: str | None = Field(None, description="Text for screen readers.")
-    title: str | None = Field(None, description="A short name.")
-    headline: str | None = Field(None, description="A summary in one line.")
-    caption: str | None = Field(None, description="What the photo shows.")
-    keywords: str | list[str] | None = Field(None, description="A list, or words between `;`.")
-    creator: str | None = Field(None, description="The photographer.")
-    credit: str | None = Field(None, description="The credit line.")
-    copyright: str | None = Field(None, description="The copyright notice.")
-    usage_terms: str | None = Field(None, description="How the photo may be used.")
-    taken_at: str | None = Field(None, description="Local time, such as `2019-07-14`.")
-    sidecar: dict[str, Any] | None = Field(None, description="Replaces the whole earlier sidecar.")
+    alt_text: str | None = Field(default=None, description="Text for screen readers.")
+    title: str | None = Field(default=None, description="A short name.")
+    headline: str | None = Field(default=None, description="A summary in one line.")
+    caption: str | None = Field(default=None, description="What the photo shows.")
+    keywords: str | list[str] | None = Field(
+        default=None, description="A list, or words between `;`."
+    )
+    creator: str | None = Field(default=None, description="The photographer.")
+    credit: str | None = Field(default=None, description="The credit line.")
+    copyright: str | None = Field(default=None, description="The copyright notice.")
+    usage_terms: str | None = Field(default=None, description="How the photo may be used.")
+    taken_at: str | None = Field(default=None, description="Local time, such as `2019-07-14`.")
+    sidecar: dict[str, Any] | None = Field(
+        default=None, description="Replaces the whole earlier sidecar."
+    )
 
     def parse(self) -> _ParsedTexts:
         """Normalize the values that were sent. An unusable value is ignored, not refused."""
@@ -152,7 +157,7 @@ def _fixed_sidecar_fields(sidecar: Texts | None, user: EndUser | None) -> dict[s
 
 def _overridden_by_edits(layers: TextLayers) -> list[str]:
     """Return the names of the fields in which an edit hides the uploaded value."""
-    without_edits = layers.model_copy(update={"edits": {}})
+    without_edits = replace(layers, edits={})
     return _differences(without_edits, layers)
 
 

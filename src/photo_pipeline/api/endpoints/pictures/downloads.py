@@ -55,6 +55,7 @@ from photo_pipeline.domain.values.stage import DELIVERY, ORIGINAL
 from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import read_body
+from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.storage.mongo.access.credentials import Download
 
 LIFETIME: Final = timedelta(hours=1)  # This is long enough to retry an interrupted download.
@@ -74,7 +75,7 @@ class DownloadBody(BaseModel, frozen=True, extra="forbid"):
         "match no more photos than that."
     )
     picture: str = Field(
-        ORIGINAL,
+        default=ORIGINAL,
         min_length=1,
         max_length=100,
         description="`original`, the name of a rendition, or a size such as `w1280`.",
@@ -90,12 +91,12 @@ class PreparedDownloadBody(DownloadBody, frozen=True):
     """The photos to download. With `share`, the result is a link that needs no key."""
 
     share: str | None = Field(
-        None,
+        default=None,
         description="The `id` of a share. `photos` then selects among its photos, and `picture` is "
         "`delivery`. Only a key may send it.",
     )
     filename: _ZipName | None = Field(
-        None, description="The name under which browsers save the ZIP file."
+        default=None, description="The name under which browsers save the ZIP file."
     )
 
 
@@ -105,8 +106,8 @@ class DownloadDocument(BaseModel):
     url: str = Field(description="Where to get the ZIP file.")
     photos: int = Field(description="The number of selected photos.")
     missing: int | None = Field(
-        None,
-        exclude_if=lambda missing: missing is None,
+        default=None,
+        exclude_if=is_none,
         description="How many of them do not have the picture now. Not counted for an on-demand "
         "size or a share.",
     )

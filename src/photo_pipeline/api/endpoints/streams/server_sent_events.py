@@ -6,7 +6,7 @@ itself and sends the revision of the last event in ``Last-Event-ID``.
 
 import asyncio
 from collections.abc import AsyncIterator
-from typing import Final
+from typing import Final, override
 
 import structlog
 from aiohttp import web
@@ -39,6 +39,7 @@ RECONNECT_MS: Final = 1000
 class _EventStream(EventSourceResponse):
     """Omits the empty line after a heartbeat, which some clients mistake for an empty event."""
 
+    @override
     async def write(self, data: bytes | bytearray | memoryview) -> None:
         line = bytes(data)
         is_heartbeat = line.startswith(b":")

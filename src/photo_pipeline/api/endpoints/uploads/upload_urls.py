@@ -66,25 +66,30 @@ class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     """What may be uploaded, and for how long."""
 
     preset: str | None = Field(
-        None, max_length=100, description="Defaults to the preset `default`."
+        default=None, max_length=100, description="Defaults to the preset `default`."
     )
     metadata: fixed_fields.FixedMetadata = Field(
         default_factory=dict, description="Your own data about the photo, as in `/upload/`."
     )
     batch: fixed_fields.FixedBatch | None = Field(
-        None, description=f"As in `/upload/`: at most {MAX_BATCH_LENGTH} characters."
+        default=None, description=f"As in `/upload/`: at most {MAX_BATCH_LENGTH} characters."
     )
-    owner: OwnerId | None = Field(None, description="The user to whom the photo will belong.")
+    owner: OwnerId | None = Field(
+        default=None, description="The user to whom the photo will belong."
+    )
     creator: fixed_fields.FixedText = None
     credit: fixed_fields.FixedText = None
     copyright: fixed_fields.FixedText = None
     usage_terms: fixed_fields.FixedText = None
     private: fixed_fields.FixedPrivate = None
     max_bytes: Annotated[Bytes, Field(ge=1)] | None = Field(
-        None, description="The maximum file size. Defaults to the service's upload limit."
+        default=None, description="The maximum file size. Defaults to the service's upload limit."
     )
     lifetime_s: Seconds = Field(
-        DEFAULT_LIFETIME_S, ge=1, le=MAX_LIFETIME_S, description="How long the URL is valid."
+        default=DEFAULT_LIFETIME_S,
+        ge=1,
+        le=MAX_LIFETIME_S,
+        description="How long the URL is valid.",
     )
 
 

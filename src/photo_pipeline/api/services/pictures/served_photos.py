@@ -40,7 +40,7 @@ _MAX_ID_LENGTH: Final = 100
 _LEFT_OUT: Final = frozenset(LEFT_OUT)
 
 
-class ServedPhoto(Photo, defer_build=True):
+class ServedPhoto(Photo, frozen=True, defer_build=True):
     """A photo without the fields in LEFT_OUT, so it can be neither stored nor shown.
 
     Reading such a field raises AttributeError, so that no default is mistaken for the real value.

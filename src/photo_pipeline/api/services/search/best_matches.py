@@ -13,8 +13,10 @@ import asyncio
 import heapq
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
-from typing import Annotated, Final, NamedTuple, Self
+from copy import replace
+from dataclasses import dataclass
+from itertools import batched
+from typing import Annotated, Final, NamedTuple
 from unicodedata import normalize
 from uuid import uuid4
 
@@ -182,7 +184,7 @@ class BestMatches:
             stopped_at=by_tags.stopped_at,
         )
 
-    def _search_by_tags(self) -> Self | None:
+    def _search_by_tags(self) -> BestMatches | None:
         """Return the search that follows this one, if the text names a tag."""
         if self.request.about is None or self.tags:
             return None
@@ -191,8 +193,8 @@ class BestMatches:
         tags = tuple(sorted(named_tags([self.request.about], own_tags)))
         if not tags:
             return None
-        selection = replace(self.selection, tags=(*self.selection.tags, tags))
-        request = self.request.model_copy(update={"any_score": True})
+        selection = replace(self.selection, all_tags=(*self.selection.all_tags, tags))
+        request = replace(self.request, any_score=True)
         return replace(self, selection=selection, request=request, tags=tags)
 
     def _rounds(self, limit: int, among: Sequence[str] | None) -> Sequence[int]:
@@ -211,7 +213,7 @@ class BestMatches:
         self, among: Sequence[str] | None, after: Hit | None, limit: int
     ) -> SearchResponse:
         """Return the best hits. Many ids take several requests, whose hits are merged."""
-        request = self.request.model_copy(update={"after": after, "limit": limit})
+        request = replace(self.request, after=after, limit=limit)
         if among is None:
             return await self.services.ask_search(request)
         responses: list[SearchResponse] = []
@@ -221,7 +223,7 @@ class BestMatches:
             update = {"request_id": uuid4().hex, "among": chunk}
             responses.append(await self.services.ask_search(request.model_copy(update=update)))
         hits = heapq.nlargest(limit, (hit for response in responses for hit in response.hits))
-        return responses[-1].model_copy(update={"hits": tuple(hits)})
+        return replace(responses[-1], hits=tuple(hits))
 
     async def _ids_to_rank(self) -> list[str] | None:
         """Return the ids of the selected photos, or None to rank the whole library.
@@ -251,8 +253,7 @@ class BestMatches:
     async def _matches_in_response(self, response: SearchResponse, limit: int) -> list[Match]:
         """Check the hits of *response* in chunks, until *limit* of them may be shown."""
         matches: list[Match] = []
-        for start in range(0, len(response.hits), _IDS_PER_QUERY):
-            hits = response.hits[start : start + _IDS_PER_QUERY]
+        for hits in batched(response.hits, _IDS_PER_QUERY):
             matches += await self._matches_in_chunk(
                 hits, limit - len(matches), demeaning=response.demeaning
             )

@@ -31,7 +31,7 @@ _WRONG_CURSOR: Final = f"cursor: must be {EXPECTED_CURSOR} in this order"
 class OrderedPageQuery(PageQuery):
     """The query parameters of a list of photos or days in any order."""
 
-    cursor: Annotated[str | None, BeforeValidator(clean)] = Field(None, description=CURSOR)
+    cursor: Annotated[str | None, BeforeValidator(clean)] = Field(default=None, description=CURSOR)
     partial: bool = Field(
         default=False,
         description="`true`: respond quickly in a large library, even if the page is then short "

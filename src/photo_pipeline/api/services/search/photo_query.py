@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from itertools import chain
-from operator import not_
 from typing import Annotated, Any, Final, TypeVar
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, Field, WithJsonSchema
@@ -30,6 +29,7 @@ from photo_pipeline.domain.values.uploads.file_names import plain_folder
 from photo_pipeline.errors import InvalidQueryError
 from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.runtime.http import validation
+from photo_pipeline.runtime.omitted_fields import is_empty
 from photo_pipeline.runtime.text.user_input import (
     clean,
     find_word,
@@ -158,43 +158,43 @@ class PhotoTerms(BaseModel, extra="forbid"):
         examples=["harbour 2041"],
     )
     preset: validation.Several[str] = Field(
-        (), description="Only photos with this preset.", examples=["default"]
+        default=(), description="Only photos with this preset.", examples=["default"]
     )
     outdated: bool = Field(
         default=False,
         description="`true`: only photos whose preset has changed since they were processed.",
     )
     from_: Annotated[str | None, BeforeValidator(_first_sort_key)] = Field(
-        None,
+        default=None,
         alias="from",
         description="Only photos uploaded on this day or later, or since this time. Days are in "
         "UTC; a time may have a zone.",
         examples=["2026-12-24"],
     )
     to: Annotated[str | None, BeforeValidator(_end_sort_key)] = Field(
-        None,
+        default=None,
         description="Only photos uploaded on this day or earlier, or until this time.",
         examples=["2026-12-24"],
     )
     deleted_from: _Time | None = Field(
-        None,
+        default=None,
         description="Only photos deleted on this day or later, or since this time, like `from`.",
         examples=["2026-12-24T14:00Z"],
     )
     deleted_to: _Time | None = Field(
-        None,
+        default=None,
         description="Only photos deleted on this day or earlier, or until this time.",
         examples=["2026-12-24"],
     )
     deleted_by_job: Annotated[str | None, _JOB_ID] = Field(
-        None,
+        default=None,
         description="Only photos that the job with this id has deleted, and that nobody else has "
         "deleted too. A repetition of the job does not count as somebody else. In a job that "
         "restores, the term undoes that job. Not with an owner's token.",
         examples=["12"],
     )
     hidden_by_job: Annotated[str | None, _JOB_ID] = Field(
-        None,
+        default=None,
         description="Only photos that the job with this id keeps private, also if others have "
         "hidden them too. In `unhide`, the term undoes that job. Not with an owner's token.",
         examples=["12"],
@@ -205,45 +205,48 @@ class PhotoTerms(BaseModel, extra="forbid"):
         "lists the others.",
     )
     taken_from: _Period = Field(
-        None,
+        default=None,
         description="Only photos taken in or after this year, month, day, minute or second, such "
         "as `2019` or `2019-07-14T10:42`. It is the camera's local time, so it has no zone.",
         examples=["2019-07-14"],
     )
     taken_to: _Period = Field(
-        None,
+        default=None,
         description="Only photos taken in or before this period, like `taken_from`. "
         "`2019-07-14T10:42` includes that whole minute.",
         examples=["2019-07-14"],
     )
     creator: _Exact[Annotated[str, BeforeValidator(_parse_line)]] = Field(
-        (),
+        default=(),
         description="Only photos by a creator with this full name. Case does not matter.",
         examples=["Ada Example"],
     )
     keyword: _Exact[Annotated[str, BeforeValidator(_parse_line)]] = Field(
-        (),
+        default=(),
         description="Only photos with this whole keyword. Case does not matter. Visitors and "
         "guests find only the keywords that they see.",
         examples=["bib 204"],
     )
     filename: _Exact[Annotated[str, BeforeValidator(_parse_filename)]] = Field(
-        (),
+        default=(),
         description="Only photos with this whole file name. Case does not matter. Guests find only "
         "the names that they see.",
         examples=["Smith-2.jpg"],
     )
     rating: validation.Several[Annotated[int, Field(ge=-1, le=5), _RATING]] = Field(
-        (), description="Only photos with this `rating`. For at least four stars, send `4,5`."
+        default=(),
+        description="Only photos with this `rating`. For at least four stars, send `4,5`.",
     )
     owner: _Exact[OwnerId] = Field(
-        (), description="Only photos of this owner, compared exactly.", examples=["ada"]
+        default=(), description="Only photos of this owner, compared exactly.", examples=["ada"]
     )
     folder: _Exact[Annotated[str, BeforeValidator(_parse_folder)]] = Field(
-        (), description="Only photos from this folder and its subfolders.", examples=["1890"]
+        default=(),
+        description="Only photos from this folder and its subfolders.",
+        examples=["1890"],
     )
     batch: _Exact[Annotated[str, BeforeValidator(parse_batch_term)]] = Field(
-        (),
+        default=(),
         description="Only photos that were uploaded together, with this `batch`.",
         examples=["order-7"],
     )
@@ -251,67 +254,70 @@ class PhotoTerms(BaseModel, extra="forbid"):
         Mapping[str, tuple[str, ...]] | None,
         AfterValidator(_limit_metadata),
         WithJsonSchema({"type": "string"}),
-    ] = Field(
-        None,
-        alias=f"metadata.{validation.ANY_NAME}",
-        description="Only photos whose `metadata` have this value under this name, such as "
-        "`metadata.order=7`. Dots select nested names.",
-        examples=["7"],
-    )
+        Field(
+            alias=f"metadata.{validation.ANY_NAME}",
+            description="Only photos whose `metadata` have this value under this name, such as "
+            "`metadata.order=7`. Dots select nested names.",
+            examples=["7"],
+        ),
+    ] = None
 
     status: validation.Several[Annotated[str, validation.OneOf(PhotoStatus)]] = Field(
-        (), description="Only photos with this status."
+        default=(), description="Only photos with this status."
     )
     public: bool | None = Field(
-        None,
+        default=None,
         description="`true`: only photos of which a visitor gets at least one rendition, without a "
         "key or a signed URL. Items then omit reserved renditions, so the response has no signed "
         "URL. `false`: all other photos, including uploads that have no rendition yet.",
     )
     stage: validation.Several[str] = Field(
-        (),
+        default=(),
         description="Only photos that wait for this stage, are in it, or failed in it.",
         examples=["resize"],
     )
     error: validation.Several[Annotated[str, _CODE]] = Field(
-        (),
+        default=(),
         description="Only photos that failed with this error code.",
         examples=["unreadable_image"],
     )
     fingerprint: validation.Several[Annotated[str, _FINGERPRINT]] = Field(
-        (),
+        default=(),
         description="Only photos that failed with this error fingerprint, which `GET /dead` lists.",
     )
     label: validation.Several[Tag] = Field(
-        (),
+        default=(),
         description="Only photos in which detection found this tag, label, synonym of a label, "
         "group or object. Spanish names match too. Case does not matter. A job that deletes "
         "ignores detail tags.",
         examples=["cat"],
     )
     faces: validation.Several[Annotated[int, Field(ge=0, le=9999), validation.WHOLE_NUMBER]] = (
-        Field((), description="Only photos in which detection found exactly this number of faces.")
+        Field(
+            default=(),
+            description="Only photos in which detection found exactly this number of faces.",
+        )
     )
     color: validation.Several[Annotated[str, validation.OneOf(COLOUR_NAMES)]] = Field(
-        (), description="Only photos that have this dominant colour; also written `colour`."
+        default=(), description="Only photos that have this dominant colour; also written `colour`."
     )
     match: Annotated[str, validation.OneOf((ANY, ALL))] = Field(
-        ANY,
+        default=ANY,
         description="`all`: only photos that have every `label` and every `color`. With `any`, one "
         "match is enough.",
     )
     source: validation.Several[Annotated[str, validation.OneOf(SOURCES)]] = Field(
-        (), description="`ai`: only photos labelled as made or changed with generative AI."
+        default=(), description="`ai`: only photos labelled as made or changed with generative AI."
     )
     alt_text: validation.Several[Annotated[str, validation.OneOf(ALT_TEXTS)]] = Field(
-        (), description="`missing`: only photos without an alt text."
+        default=(), description="`missing`: only photos without an alt text."
     )
     sha256: validation.Several[Annotated[str, SHA256]] = Field(
-        (), description="Only photos whose file has this SHA-256, in hexadecimal digits."
+        default=(), description="Only photos whose file has this SHA-256, in hexadecimal digits."
     )
 
     id: Annotated[tuple[Annotated[str, _ID], ...], validation.splitting(MAX_QUERY_IDS)] = Field(
-        (), description=f"Only these photos, at most {MAX_QUERY_IDS}."
+        default=(), description=f"Only these photos, at most {MAX_QUERY_IDS}."
     )
 
     @property
@@ -355,7 +361,7 @@ def ambiguous_words_field() -> Any:
     """Return the field of a response for the result of ``PhotoTerms.ambiguous_words``."""
     return Field(
         default_factory=list,
-        exclude_if=not_,
+        exclude_if=is_empty,
         description="The words in `q` that were searched for although they start with `-`, such as "
         '`-4k`. Write `-"4k"` to exclude such a word. Missing if there are none.',
     )
@@ -391,11 +397,11 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         statuses=query.statuses(),
         owners=query.owner or None,
         stage=stages or None,
-        tag=any_tag or None,
+        any_tag=any_tag or None,
         faces=query.faces or None,
-        colour=any_colour or None,
-        tags=all_tags,
-        colours=all_colours,
+        any_colour=any_colour or None,
+        all_tags=all_tags,
+        all_colours=all_colours,
         ai=bool(query.source),
         without_alt_text=bool(query.alt_text),
         public=query.public,

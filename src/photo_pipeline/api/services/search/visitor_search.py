@@ -1,6 +1,6 @@
 """Limit a search to what visitors may know: public photos, and the fields that they see."""
 
-from typing import Annotated, Final
+from typing import Annotated, Final, override
 
 from aiohttp import web
 from pydantic import BaseModel, Field
@@ -29,7 +29,7 @@ class ViewQuery(BaseModel):
     """The query parameter of the endpoints that have a view for visitors."""
 
     view: Annotated[str, OneOf((VISITOR,))] | None = Field(
-        None,
+        default=None,
         description="`visitor`: a response that your application may pass on whole. It has only "
         "public photos, and only the fields that a public page needs. Searches match only those "
         "fields, and `owner`. A key with `view=visitor` always gets this view.",
@@ -40,6 +40,7 @@ class ViewedTerms(ViewQuery, PhotoTerms):
     """The terms of a search that may be for visitors. Jobs and downloads have no view."""
 
     @property
+    @override
     def for_visitors(self) -> bool:
         return self.view is not None
 

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Mapping, Sequence
+from itertools import batched
 from typing import Final
 
 from photo_pipeline.cli.remote.connection import Headers, Json, open_service, read_pages
@@ -103,8 +104,8 @@ async def discard_dead(
             # The service looks for each message from the head of its queue, where the oldest is.
             ids = [each["id"] for each in reversed(newest_first)]
         letters: dict[str, Json] = {}
-        for start in range(0, len(ids), MAX_DISCARDED):
-            body = {"ids": ids[start : start + MAX_DISCARDED]}
+        for batch in batched(ids, MAX_DISCARDED):
+            body = {"ids": batch}
             response = await service.call("POST", "dead", "discard", body=body)
             letters |= {each: {"id": each, "state": "discarded"} for each in response["discarded"]}
         # A dead letter's record says why it was not discarded.

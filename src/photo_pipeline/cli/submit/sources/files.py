@@ -7,7 +7,7 @@ from dataclasses import dataclass, replace
 from functools import cached_property
 from itertools import chain
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, override
 
 from photo_pipeline.cli.submit.output.saved import saved_files
 from photo_pipeline.cli.submit.sources import skipping
@@ -86,6 +86,7 @@ class PhotoFiles(Iterable[Source]):
             isinstance(location, str) and location.startswith("s3:") for location in self._given
         )
 
+    @override
     def __iter__(self) -> Iterator[Source]:
         return self.search()
 

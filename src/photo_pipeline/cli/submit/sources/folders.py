@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, override
 
 from photo_pipeline.errors import MissingBlobError, PhotoPipelineError, StorageDownError
 from photo_pipeline.runtime.settings import MIB
@@ -63,9 +63,11 @@ class BucketFolder(Folder):
         self.url = url
         self.prefix = prefix
 
+    @override
     def location(self, name: str) -> str:
         return str(replace(self.url, folder=self.prefix + name))
 
+    @override
     def read(self, name: str) -> bytes:
         """Return the start of the object *name*; raise storage errors as OSError, like a file."""
         try:
@@ -94,6 +96,7 @@ class FetchedFolder(Folder):
         super().__init__(path, contents)
         self._contents = contents
 
+    @override
     def read(self, name: str) -> bytes:
         return self._contents[name]
 

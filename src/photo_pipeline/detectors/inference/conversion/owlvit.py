@@ -4,7 +4,7 @@ In ``model.safetensors``, the text model lies between the heads and the image en
 are separate downloads and models. As for SigLIP, the result is the same on every processor.
 """
 
-from typing import Final
+from typing import Final, override
 
 import numpy as np
 
@@ -120,5 +120,6 @@ class _OwlNetwork(Encoder):
     def _dense(self, x: str, name: str) -> str:
         return self.exact(x, *self.parameters(name))
 
+    @override
     def _gelu(self, x: str) -> str:
         return self.op("com.microsoft.QuickGelu", x, alpha=1.702)

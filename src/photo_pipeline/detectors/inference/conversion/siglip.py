@@ -7,7 +7,7 @@ result is the same on every processor.
 
 import math
 from collections import defaultdict
-from typing import Final
+from typing import Final, override
 
 import numpy as np
 
@@ -216,5 +216,6 @@ class _Network(Encoder):
         output = self._int8_per_token(hidden, *self.parameters("fc2"), after_gelu=True)
         return self.op("Add", x, output)
 
+    @override
     def _gelu(self, x: str) -> str:
         return self.op("com.microsoft.FastGelu", x)

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
 from enum import StrEnum
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
 from pydantic import BaseModel, ConfigDict, Field
 
@@ -15,6 +15,7 @@ from photo_pipeline.domain.messages.dead_letters.error_origin import bounded, fi
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import ErrorOrigin
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 
 BODY_BYTES: Final = 1024 * 1024
 """Longer bodies are truncated and cannot be replayed. Even a status document with a long history
@@ -46,11 +47,11 @@ class CaseState(StrEnum):
     DISCARDED = "discarded"
 
 
-class _Part(BaseModel):
-    model_config = ConfigDict(frozen=True, extra="ignore", populate_by_name=True)
+class _Part(BaseModel, frozen=True):
+    model_config = ConfigDict(extra="ignore", populate_by_name=True)
 
 
-class RecordedMessage(_Part):
+class RecordedMessage(_Part, frozen=True):
     """The original message; ``bytes`` is its full size, ``body`` may be truncated."""
 
     id: str | None
@@ -59,7 +60,7 @@ class RecordedMessage(_Part):
     headers: Mapping[str, Any]
 
 
-class CaseError(_Part):
+class CaseError(_Part, frozen=True):
     """Why the message failed; ``frames`` are functions of the pipeline, outermost first."""
 
     code: str
@@ -69,7 +70,7 @@ class CaseError(_Part):
     traceback: str | None = None
 
 
-class PhotoFacts(_Part):
+class PhotoFacts(_Part, frozen=True):
     """The photo of the message, as it was when the dead letter was recorded."""
 
     status: PhotoStatus
@@ -82,7 +83,7 @@ class PhotoFacts(_Part):
     sha256: str = Field(description="The SHA-256 of the original.")
 
 
-class CaseEntry(_Part):
+class CaseEntry(_Part, frozen=True):
     """A replay or discard of a dead letter; ``run`` is the number of the run that it started."""
 
     at: datetime = Field(description="When it was replayed or discarded.")
@@ -90,10 +91,10 @@ class CaseEntry(_Part):
     run: int | None = Field(default=None, description="The run that a replay started.")
 
 
-class DeadLetterRecord(_Part):
+class DeadLetterRecord(_Part, frozen=True):
     """A dead letter."""
 
-    id: str = Field(alias="_id")
+    id: Annotated[str, Field(alias="_id")]
     state: CaseState = CaseState.OPEN
     stage: str  # a stage, or `processed_images.NAME` for a subscriber
     fingerprint: str
@@ -108,9 +109,9 @@ class DeadLetterRecord(_Part):
     message: RecordedMessage
     history: tuple[CaseEntry, ...] = ()
     # When the texts were removed because the photo was deleted.
-    erased_at: datetime | None = Field(None, exclude_if=lambda at: at is None)
+    erased_at: datetime | None = Field(default=None, exclude_if=is_none)
     # The message is the event ``photo.deleted``, which can be replayed even after the erasure.
-    is_deletion_event: bool = Field(default=False, exclude_if=lambda value: not value)
+    is_deletion_event: bool = Field(default=False, exclude_if=is_empty)
 
 
 def dead_letter_id(stage: str, message_id: str | None, body: bytes) -> str:

@@ -19,6 +19,7 @@ from photo_pipeline.domain.values.search.terms import (
     hamming,
 )
 from photo_pipeline.domain.values.status import VERDICT_EVENTS, EventType
+from photo_pipeline.runtime.omitted_fields import is_none
 
 MAX_LABEL: Final = 100  # a word, or the name of a list
 
@@ -161,18 +162,18 @@ class BlocklistEntry(BaseModel, frozen=True, extra="ignore", populate_by_name=Tr
     with time, because MongoDB takes three times as long to index random keys.
     """
 
-    id: str = Field(alias="_id")
+    id: Annotated[str, Field(alias="_id")]
     label: str
     sha256: str | None = None
     hash: str | None = None
-    unedited_hash: str | None = Field(None, exclude_if=lambda hash_: hash_ is None)
+    unedited_hash: str | None = Field(default=None, exclude_if=is_none)
     """The perceptual hash of the original, if the rejected photo was edited."""
-    fingerprint: str | None = Field(None, exclude_if=lambda text: text is None)
-    unedited_fingerprint: str | None = Field(None, exclude_if=lambda text: text is None)
+    fingerprint: str | None = Field(default=None, exclude_if=is_none)
+    unedited_fingerprint: str | None = Field(default=None, exclude_if=is_none)
     photo_id: str | None = None
     by: str | None = None
     at: datetime
-    sort_key: str = Field(default_factory=new_photo_id, alias="place")
+    sort_key: Annotated[str, Field(alias="place")] = Field(default_factory=new_photo_id)
 
     @property
     def basic_hashes(self) -> BasicHashes:

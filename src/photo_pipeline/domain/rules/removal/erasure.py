@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Mapping
+from copy import replace
 from typing import Any, Final
 
 from photo_pipeline.domain.photo import Erasure, Photo, StageSlot, TimelineEntry
@@ -63,7 +64,7 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
 def _erased_entry(entry: TimelineEntry, erasure: Erasure) -> TimelineEntry:
     if erasure.by_owner and entry.type in KEPT_FROM_OWNERS:
         # The replaced verdict has findings of detection, and a hash of the picture.
-        return entry.model_copy(update={"replaced": None})
+        return replace(entry, replaced=None)
     return TimelineEntry(at=entry.at, type=entry.type, stage=entry.stage)
 
 

@@ -11,6 +11,7 @@ recorded change is missing from the database, and must be repeated.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from copy import replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Final
@@ -203,7 +204,7 @@ def claims_record(photo_id: str, kind: RecoveryRecordKind, claims: Claims) -> Re
 
 
 def _restriction_of(photo: Photo, at: datetime) -> RecoveryRecord:
-    verdict = photo.moderation and photo.moderation.verdict
+    verdict = photo.moderation.verdict if photo.moderation else None
     details = RecoveryRecordDetails(
         preset=photo.preset.name,
         preset_version=photo.preset.version,
@@ -320,7 +321,7 @@ def claims_after(claims: Claims, repetition: RecoveryRecord) -> Claims:
     """
     at = repetition.at
     later = repetition.details.claims or claims.plus(Claim(at=at), at)
-    return later.model_copy(update={"changed_at": at})
+    return replace(later, changed_at=at)
 
 
 def lacks_restore(photo: Photo, record: RecoveryRecord) -> bool:

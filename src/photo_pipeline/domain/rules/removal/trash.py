@@ -8,7 +8,7 @@ While a photo can be restored, it is still a photo for whoever restricts it. Suc
 computed as for any photo, and ``change_in_trash`` stores it with those values.
 """
 
-from dataclasses import replace
+from copy import replace
 from datetime import datetime, timedelta
 from typing import Any, Final
 
@@ -86,7 +86,7 @@ def photo_trashed(
     saved_fields = {name: dump.get(name, getattr(photo, name)) for name in sorted(names)}
     if photo.replacement:  # a dump omits its run
         saved_fields["replacement"]["run"] = photo.replacement.run
-    filled_trash = trash.model_copy(update={"fields": saved_fields})
+    filled_trash = replace(trash, fields=saved_fields)
     return replace(
         deletion,
         sets={**deletion.sets, "trash": filled_trash.model_dump(mode="python")},
@@ -124,7 +124,7 @@ def change_in_trash(tombstone: Photo, change: Change) -> Change:
     fills_outbox = change.fills_outbox
     if increments.pop("run", None):
         sets["candidate"] = None  # an interrupted replacement would bring back the old preset
-        entry = entry.model_copy(update={"type": EventType.PHOTO_EDITED})
+        entry = replace(entry, type=EventType.PHOTO_EDITED)
         fills_outbox = False
     stored_sets = {_path_in_trash(path): value for path, value in sets.items()}
     if "moderation" in sets:
@@ -171,7 +171,7 @@ def photo_restored(
     sets |= {"trash": None, "was_rejected": False, **NO_CLAIMS}
     moderation = verdicts.on_restore(photo, blocklist_label, at)
     if moderation and moderation != photo.moderation:
-        photo = photo.model_copy(update={"moderation": moderation})
+        photo = replace(photo, moderation=moderation)
         sets["moderation"] = moderation.model_dump(mode="python")
     restoration = Change(
         photo_status=photo.status,
@@ -234,5 +234,5 @@ def _without_outdated_renditions(photo: Photo) -> Photo:
     stages = dict(photo.stages)
     for name, slot in photo.stages.items():
         if slot.recipe is None and slot.status is not StageStatus.DONE:
-            stages[name] = slot.model_copy(update={"renditions": ()})
-    return photo.model_copy(update={"stages": stages})
+            stages[name] = replace(slot, renditions=())
+    return replace(photo, stages=stages)

@@ -5,7 +5,7 @@ is served while the run is in progress, nor after it has failed.
 """
 
 from collections.abc import Collection, Sequence
-from dataclasses import replace
+from copy import replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -41,7 +41,7 @@ def requested_edit(photo: Photo, sent: PhotoEdit | None) -> PhotoEdit | None:
     """
     earlier = photo.edit or UNEDITED
     if sent is None or "crop" in sent.model_fields_set:
-        edit = (sent or UNEDITED).model_copy(update={"cover": earlier.cover})
+        edit = replace(sent or UNEDITED, cover=earlier.cover)
     else:
         edit = earlier.turned(flip=sent.flip, rotate=sent.rotate, original=photo.original_size)
     return edit.or_none()
@@ -66,7 +66,7 @@ def with_edit(
     """Return *photo* with *edit* and *focal_point*, and with the resulting verdict."""
     unreported = verdicts.without_hold(photo, at)  # its reports may yet be dismissed
     if edit == photo.edit and not _may_reveal_more(unreported):
-        return photo.model_copy(update={"focal_point": focal_point})
+        return replace(photo, focal_point=focal_point)
     released = unreported.moderated and not unreported.holds(ORIGINAL)
     return with_new_picture(photo, edit, focal_point, original_released=released, at=at)
 
@@ -94,16 +94,15 @@ def with_new_picture(
         earlier_fingerprint=earlier_fingerprint,
         unedited_fingerprint=unedited_fingerprint,
     )
-    return photo.model_copy(
-        update={
-            "edit": edit,
-            "last_edit": last_edit,
-            "width": width,
-            "height": height,
-            "focal_point": focal_point,
-            "moderation": verdicts.on_edit(photo.moderation, at),
-            "found": None,  # the search terms from detection
-        }
+    return replace(
+        photo,
+        edit=edit,
+        last_edit=last_edit,
+        width=width,
+        height=height,
+        focal_point=focal_point,
+        moderation=verdicts.on_edit(photo.moderation, at),
+        found=None,  # the search terms from detection
     )
 
 
@@ -114,9 +113,9 @@ def loses_cover(before: PhotoEdit | None, after: PhotoEdit | None) -> bool:
 
 def held_as_uncovered(edited: Photo, at: datetime) -> Photo:
     """Return a photo from ``with_new_picture`` that waits for a review, as it has lost a cover."""
-    last_edit = edited.last_edit and edited.last_edit.model_copy(update={"uncovered": True})
+    last_edit = edited.last_edit and replace(edited.last_edit, uncovered=True)
     moderation = verdicts.on_uncovering(edited.moderation, edited.preset.gate, at)
-    return edited.model_copy(update={"last_edit": last_edit, "moderation": moderation})
+    return replace(edited, last_edit=last_edit, moderation=moderation)
 
 
 def _may_reveal_more(photo: Photo) -> bool:

@@ -10,13 +10,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import StrEnum
-from typing import Any, Final, Self
+from typing import Annotated, Any, Final, Self
 
 from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.values.actor import Actor
 from photo_pipeline.domain.values.claims import Claim, Claims, JobRef
 from photo_pipeline.errors import JobEndedError
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 
 FAILED_IN_A_ROW: Final = 20
 SAMPLE_SIZE: Final = 200
@@ -113,12 +114,12 @@ class ActivePhoto(BaseModel, frozen=True):
 class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     """The state of a job."""
 
-    id: int = Field(alias="_id")
+    id: Annotated[int, Field(alias="_id")]
     revision: int = 1
     action: JobAction
     photos: Mapping[str, Any]  # the search terms; a list of `ids` is cut to the first few
     # The words that the terms ask for, although their dash may be meant to exclude them.
-    ambiguous_words: tuple[str, ...] = Field((), exclude_if=lambda words: not words)
+    ambiguous_words: tuple[str, ...] = Field(default=(), exclude_if=is_empty)
     owner_hash: str | None = None  # identifies the owner that the job erases
     by_owner: bool = False  # the owner has asked for this erasure of one photo
     to: str | None = None  # the preset to reprocess with
@@ -127,8 +128,8 @@ class StoredJob(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     terms_hash: str | None = None  # equal for a job and its repetitions
     repeats: JobRef | None = None  # the first job with the same action and hash
     # With one of these terms, `restore` or `unhide` undoes that job.
-    deleted_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
-    hidden_by_job: int | None = Field(None, exclude_if=lambda job_id: job_id is None)
+    deleted_by_job: int | None = Field(default=None, exclude_if=is_none)
+    hidden_by_job: int | None = Field(default=None, exclude_if=is_none)
     undone_claim: Claim | None = None  # the claim of that job, if no further term limits the undo
     waits_for: int | None = None  # see ``reconcile/jobs/order.py``
     # `recover` has paused the job, so even its active photos wait until the operator resumes it.

@@ -1,6 +1,7 @@
 """Build the status document of a new photo."""
 
 from collections.abc import Mapping
+from copy import replace
 from typing import Any
 
 from photo_pipeline.domain.photo import Photo, Position, StageSlot, TimelineEntry, utc_now
@@ -41,7 +42,7 @@ def new_photo(
     layers = TextLayers(filename=upload["filename"], sidecar=sidecar or {}, upload=sent)
     stages = {name: StageSlot() for name in pipeline}
     if not background:
-        stages[pipeline[0]] = stages[pipeline[0]].model_copy(update={"queued_at": now})
+        stages[pipeline[0]] = replace(stages[pipeline[0]], queued_at=now)
     position = Position(stage=pipeline[0], status=StageStatus.PENDING, since=now)
     moderation = verdicts.on_upload(preset, blocklist_label, now)
     return Photo(

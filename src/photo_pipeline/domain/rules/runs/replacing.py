@@ -8,7 +8,7 @@ Many editors write no metadata. So if the new file lacks a text, it inherits tha
 unless the request says ``keep_texts=false``.
 """
 
-from dataclasses import replace
+from copy import replace
 from datetime import datetime
 from typing import Any, Final
 
@@ -54,7 +54,7 @@ def replacement_requested(photo: Photo, new: Candidate) -> Change:
     uncover the photo.
     """
     at = utc_now()
-    without_results = photo.model_copy(update={"stages": new.stages})
+    without_results = replace(photo, stages=new.stages)
     start = rerun(without_results, preset=new.preset, pipeline=new.pipeline, from_stage=None, at=at)
     if photo.edit and photo.edit.cover and new.sha256 == photo.sha256:
         raise InvalidRequestError(
@@ -63,7 +63,7 @@ def replacement_requested(photo: Photo, new: Candidate) -> Change:
         )
 
     # The candidate gets the preset and the stages of the new run. The photo keeps its own.
-    candidate = new.model_copy(update={"earlier_error": photo.error}).model_dump()
+    candidate = replace(new, earlier_error=photo.error).model_dump()
     candidate["preset"] = start.sets["preset"]
     candidate["stages"] = start.sets["stages"]
     sets = {
@@ -94,7 +94,7 @@ def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
     }
     layers = layers.adding(upload=token_texts)
     text_fields = layers.stored | layers.shown
-    return Photo(**vars(photo) | vars(candidate) | _UNEDITED | text_fields)
+    return Photo.model_validate(vars(photo) | vars(candidate) | _UNEDITED | text_fields)
 
 
 def _layers_of_file(photo: Photo) -> TextLayers:
@@ -209,7 +209,7 @@ def _with_verdict(photo: Photo, new: Photo, label: str | None, at: datetime) -> 
     """Return *new* with the verdict and the search terms that follow from its detection."""
     verdict = verdicts.on_replacement(photo, new, label, at)
     found = SearchTerms.of(new.facts(DETECT)) if DETECT in new.pipeline else None
-    return new.model_copy(update={"moderation": verdict, "found": found})
+    return replace(new, moderation=verdict, found=found)
 
 
 def _belongs_in_archive(photo: Photo) -> bool:

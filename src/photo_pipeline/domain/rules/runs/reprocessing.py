@@ -1,7 +1,7 @@
 """Decide whether and how a photo can be reprocessed."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
+from copy import replace
 from datetime import datetime
 from typing import Final
 
@@ -317,7 +317,7 @@ def is_same_preset(first: Preset, second: Preset) -> bool:
 def interrupted_candidate(photo: Photo) -> Candidate | None:
     """Return the new file of a photo from ``undeleted``, if the deletion interrupted its run."""
     # The deletion has incremented the run, so compare with the run before.
-    return photo.model_copy(update={"run": photo.run - 1}).pending_candidate
+    return replace(photo, run=photo.run - 1).pending_candidate
 
 
 def _new_preset_of_candidate(
@@ -345,13 +345,13 @@ def _with_outdated_results(photo: Photo, planned: PlannedPreset) -> Photo:
     for name in planned.pipeline:
         is_outdated |= planned.preset.stages.get(name) != photo.preset.stages.get(name)
         if is_outdated and name in stages:
-            stages[name] = stages[name].model_copy(update={"recipe": None})
-    return photo.model_copy(update={"stages": stages})
+            stages[name] = replace(stages[name], recipe=None)
+    return replace(photo, stages=stages)
 
 
 def as_finished(photo: Photo) -> Photo:
     """Return *photo* as ``rerun`` requires it. Pass the resulting change to ``replacing_run``."""
-    return photo.model_copy(update={"status": PhotoStatus.DONE})
+    return replace(photo, status=PhotoStatus.DONE)
 
 
 def replacing_run(photo: Photo, change: Change) -> Change:
@@ -390,7 +390,7 @@ def _without_revealing_copies(photo: Photo, preset: Preset) -> Photo:
         keys = [key for each in slot.renditions for key in each.files]
         emptied = {"recipe": None, "renditions": (), "discarded": (*slot.discarded, *keys)}
         stages[name] = slot.model_copy(update=emptied)
-    return photo.model_copy(update={"stages": stages})
+    return replace(photo, stages=stages)
 
 
 def _without_untraceable(photo: Photo, preset: Preset, pipeline: Sequence[str]) -> Photo:
@@ -408,5 +408,5 @@ def _without_untraceable(photo: Photo, preset: Preset, pipeline: Sequence[str]) 
         sources_unknown |= preset.stages.get(name) != photo.preset.stages.get(name)
         stage_restriction = preset.restriction(picture="", stage=name)  # no particular picture
         if sources_unknown and stage_restriction < strictest:
-            stages[name] = stages[name].model_copy(update={"recipe": None, "renditions": ()})
-    return photo.model_copy(update={"stages": stages})
+            stages[name] = replace(stages[name], recipe=None, renditions=())
+    return replace(photo, stages=stages)

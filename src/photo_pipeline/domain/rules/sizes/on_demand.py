@@ -19,7 +19,7 @@ from math import prod
 from typing import Any, Final, Self
 
 from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
-from photo_pipeline.domain.presets.rendition import MAX_SIDE, RenditionParameters, scaled
+from photo_pipeline.domain.presets.rendition import MAX_SIDE, scaled
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.presets.stored import (
     default_focal_point,
@@ -307,13 +307,13 @@ class SizedPicture:
 @lru_cache(maxsize=512)  # each request calls this, often with the same arguments
 def _resize_parameters(size: Size, format_: str, options: str) -> str:
     """Return the complete parameters of ``resize`` as JSON; *options* is JSON too."""
-    rendition = RenditionParameters(
-        name=size.name,
-        width=size.width,
-        height=size.height,
-        fit="fill" if size.width and size.height else "fit",
-        format=format_,
-    )
+    rendition = {
+        "name": size.name,
+        "width": size.width,
+        "height": size.height,
+        "fit": "fill" if size.width and size.height else "fit",
+        "format": format_,
+    }
     parameters = ResizeParameters.model_validate(
         {"sizes": (), "renditions": (rendition,), **json.loads(options)}
     )

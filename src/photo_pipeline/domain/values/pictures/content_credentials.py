@@ -6,6 +6,7 @@ from typing import Final, Literal
 from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.values.pictures.edit import UNEDITED, PhotoEdit
+from photo_pipeline.runtime.omitted_fields import is_none
 
 Choice = Literal["auto", "embedded", "sidecar", "none"]
 """Where a manifest goes. ``auto`` embeds it in large files, and uses a sidecar for small files."""
@@ -34,10 +35,10 @@ class CredentialsReceipt(BaseModel, frozen=True, extra="ignore"):
     )
 
 
-class Credentials(CredentialsReceipt):
+class Credentials(CredentialsReceipt, frozen=True):
     """The stored record of a manifest."""
 
-    key: str | None = Field(None, exclude_if=lambda key: key is None)  # the blob of a sidecar
+    key: str | None = Field(default=None, exclude_if=is_none)  # the blob of a sidecar
     signer: str  # identifies the certificate
     unsigned_sha256: str  # of the rendition without its manifest, as later stages read it
 

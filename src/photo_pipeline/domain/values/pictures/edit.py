@@ -1,19 +1,22 @@
 """The edit of a photo (cover, flip, rotate and crop), and how it maps coordinates."""
 
 from collections.abc import Iterable
+from copy import replace
 from datetime import datetime
-from typing import Annotated, Any, Final, Literal, Self
+from typing import Annotated, Any, Final, Literal
 
 from pydantic import BaseModel, BeforeValidator, Field, field_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from photo_pipeline.errors import InvalidRequestError
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 from photo_pipeline.runtime.text.user_input import split_list
 
 Point = tuple[float, float]
 """x and y, as fractions of a picture from its upper left corner."""
 Area = tuple[float, float, float, float]
 """Left, top, right and bottom, as fractions of a picture."""
+_Angle = Literal[0, 90, 180, 270]
 _Box = tuple[float, float, float, float]
 """Left, top, width and height, as fractions of a picture."""
 Size = tuple[int, int]
@@ -65,21 +68,21 @@ def parse_point(text: str) -> Point | None:
 class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
     """What is done to the upright original, in this order: flip, rotate, crop."""
 
-    flip: bool = Field(
-        default=False, exclude_if=lambda flip: not flip, description="Mirror left and right."
-    )
-    rotate: Annotated[Literal[0, 90, 180, 270], BeforeValidator(_angle)] = Field(
-        0, exclude_if=lambda degrees: not degrees, description="Degrees clockwise, modulo 360."
+    flip: bool = Field(default=False, exclude_if=is_empty, description="Mirror left and right.")
+    rotate: Annotated[_Angle, BeforeValidator(_angle)] = Field(
+        default=0,
+        exclude_if=is_empty,
+        description="Degrees clockwise, modulo 360.",
     )
     crop: FractionBox | None = Field(
-        None,
-        exclude_if=lambda crop: crop is None,
+        default=None,
+        exclude_if=is_none,
         description="Left, top, width and height, as fractions of the rotated picture. In a "
         "request, null ends the crop, and without this key the photo keeps the same region.",
     )
     # The covered regions, in fractions of the original. They are filled before all other steps.
     # A status document has the regions outside its ``edit``.
-    cover: SkipJsonSchema[tuple[FractionBox, ...]] = Field((), exclude_if=lambda cover: not cover)
+    cover: SkipJsonSchema[tuple[FractionBox, ...]] = Field(default=(), exclude_if=is_empty)
 
     @field_validator("crop")
     @classmethod
@@ -88,7 +91,7 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
             return None
         return inside_picture(crop)
 
-    def or_none(self) -> Self | None:
+    def or_none(self) -> PhotoEdit | None:
         return self if self.moves_pixels or self.cover else None
 
     @property
@@ -125,7 +128,7 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
                 share = max(share, width / (right - left) * (height / (bottom - top)))
         return share
 
-    def covering(self, regions: Iterable[_Box]) -> Self:
+    def covering(self, regions: Iterable[_Box]) -> PhotoEdit:
         """Return this edit with further covered *regions* of the edited picture.
 
         Raises InvalidRequestError for an empty region, or if the photo would have too many.
@@ -144,16 +147,16 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
                 f"regions: a photo can have {MAX_COVERED_REGIONS} covered regions, "
                 f"and this one has {len(self.cover)} already"
             )
-        return self.model_copy(update={"cover": tuple(boxes)})
+        return replace(self, cover=tuple(boxes))
 
-    def uncovered(self) -> Self:
-        return self.model_copy(update={"cover": ()})
+    def uncovered(self) -> PhotoEdit:
+        return replace(self, cover=())
 
-    def turned(self, *, flip: bool, rotate: int, original: Size) -> Self:
+    def turned(self, *, flip: bool, rotate: _Angle, original: Size) -> PhotoEdit:
         """Return this edit with another flip and rotation. Its crop keeps the same pixels."""
         if (flip, rotate) == (self.flip, self.rotate):
             return self
-        uncropped = self.model_copy(update={"flip": flip, "rotate": rotate, "crop": None})
+        uncropped = replace(self, flip=flip, rotate=rotate, crop=None)
         if self.crop is None:
             return uncropped
         left, top, width, height = self.crop
@@ -164,11 +167,11 @@ class PhotoEdit(BaseModel, frozen=True, extra="forbid"):
         keeps_same_pixels = moved.crop and moved.kept_area(original) == exact.kept_area(original)
         return moved if keeps_same_pixels else exact
 
-    def cropped_to(self, area: Area) -> Self:
+    def cropped_to(self, area: Area) -> PhotoEdit:
         """Return this edit, which has no crop, with a crop to *area* of the original."""
         box = _box_between(self.to_edited(area[:2]), self.to_edited(area[2:]))
         is_crop = box != _WHOLE and min(box[2:]) > 0
-        return self.model_copy(update={"crop": box if is_crop else None})
+        return replace(self, crop=box if is_crop else None)
 
     def turned_size(self, original: Size) -> Size:
         """Return the size after the rotation, given the *original* size."""
@@ -245,7 +248,7 @@ def _pixel_span(start: float, length: float, side: int) -> tuple[int, int]:
 
 UNEDITED: Final = PhotoEdit()
 
-EditParameter = Annotated[PhotoEdit | None, Field(exclude_if=lambda edit: edit is None)]
+EditParameter = Annotated[PhotoEdit | None, Field(exclude_if=is_none)]
 """The parameter ``edit`` of a stage. It is left out of the recipe hash of unedited photos."""
 
 
@@ -260,8 +263,8 @@ class LastEdit(BaseModel, frozen=True, extra="ignore"):
     original_size: Size
     original_released: bool = False  # moderation had released the uncropped picture by then
     # This or an earlier edit has removed a cover, which only an approval settles.
-    uncovered: bool = Field(default=False, exclude_if=lambda uncovered: not uncovered)
+    uncovered: bool = Field(default=False, exclude_if=is_empty)
     earlier_hash: str | None = None  # of the picture before the edit
     unedited_hash: str | None = None  # of the original
-    earlier_fingerprint: str | None = Field(None, exclude_if=lambda text: text is None)
-    unedited_fingerprint: str | None = Field(None, exclude_if=lambda text: text is None)
+    earlier_fingerprint: str | None = Field(default=None, exclude_if=is_none)
+    unedited_fingerprint: str | None = Field(default=None, exclude_if=is_none)

@@ -8,6 +8,7 @@ from pydantic import BaseModel, BeforeValidator, Field
 
 from photo_pipeline.domain.values.facts.detect import DetectFacts
 from photo_pipeline.domain.values.search.label_rules import PERSON, shown_facts, shows_person
+from photo_pipeline.runtime.omitted_fields import is_empty
 
 NAMED: Final = (
     ("black", "#000000 #1c1c1c #1a1420 #141a1e #1e1810"),
@@ -48,7 +49,7 @@ class SearchTerms(BaseModel, frozen=True, extra="ignore"):
     colours: tuple[str, ...] = ()
     hash: str | None = None
     bands: tuple[str, ...] = ()  # the parts of `hash`
-    text: str = Field("", exclude_if=lambda text: not text)  # what was read in the picture
+    text: str = Field(default="", exclude_if=is_empty)  # what was read in the picture
 
     @classmethod
     def of(cls, facts: Mapping[str, Any]) -> Self:

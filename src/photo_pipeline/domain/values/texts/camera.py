@@ -6,6 +6,8 @@ from typing import Annotated, Any, Final
 
 from pydantic import BaseModel, Field
 
+from photo_pipeline.runtime.omitted_fields import is_none
+
 EQUIPMENT: Final = {"make": "make", "model": "model", "lens": "lens_model"}
 """Field of ``Camera`` → metadata field."""
 EXPOSURE: Final = {
@@ -17,24 +19,26 @@ EXPOSURE: Final = {
 """Field of ``Camera`` → metadata field, whose text is an integer or a fraction, as in EXIF."""
 
 _FRACTION: Final = re.compile(r"([0-9]{1,10})(?:/([0-9]{1,10}))?")  # EXIF has 32-bit integers
-_ABSENT_IF_UNKNOWN: Final = Field(exclude_if=lambda value: value is None)
+_ABSENT_IF_UNKNOWN: Final = Field(exclude_if=is_none)
 
 
 class Camera(BaseModel, frozen=True, extra="ignore"):
     """The camera that took a photo, and its exposure. A number that the file lacks is absent."""
 
-    make: str | None = Field(None, description="The manufacturer.")
-    model: str | None = Field(None, description="The camera model.")
-    lens: str | None = Field(None, description="The lens model.")
+    make: str | None = Field(default=None, description="The manufacturer.")
+    model: str | None = Field(default=None, description="The camera model.")
+    lens: str | None = Field(default=None, description="The lens model.")
     exposure_s: Annotated[float | None, _ABSENT_IF_UNKNOWN] = Field(
-        None, description="The exposure time in seconds, such as 0.004 for 1/250 s."
+        default=None, description="The exposure time in seconds, such as 0.004 for 1/250 s."
     )
     f_number: Annotated[float | None, _ABSENT_IF_UNKNOWN] = Field(
-        None, description="The aperture, such as 2.8 for f/2.8."
+        default=None, description="The aperture, such as 2.8 for f/2.8."
     )
-    iso: Annotated[int | None, _ABSENT_IF_UNKNOWN] = Field(None, description="The ISO speed.")
+    iso: Annotated[int | None, _ABSENT_IF_UNKNOWN] = Field(
+        default=None, description="The ISO speed."
+    )
     focal_length_mm: Annotated[float | None, _ABSENT_IF_UNKNOWN] = Field(
-        None, description="The actual focal length, not its equivalent for 35 mm film."
+        default=None, description="The actual focal length, not its equivalent for 35 mm film."
     )
 
 

@@ -4,6 +4,7 @@ Each source is a layer that maps field names to text. Lists are separated by SEP
 """
 
 from collections.abc import Collection, Mapping
+from copy import replace
 from typing import Any, Final
 
 from pydantic import BaseModel, Field
@@ -21,6 +22,7 @@ from photo_pipeline.domain.values.stage import (
 from photo_pipeline.domain.values.texts.camera import EQUIPMENT, EXPOSURE, describe_camera
 from photo_pipeline.domain.values.texts.capture_time import refine, time_in_file_name
 from photo_pipeline.domain.values.texts.groups import FIELDS, Group
+from photo_pipeline.runtime.omitted_fields import is_empty
 
 Texts = Mapping[str, str]
 
@@ -80,14 +82,14 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
 
     filename: str = Field(default="", exclude=True)  # the last resort for TAKEN_AT
     # The metadata of the files that the current file has replaced.
-    inherited: Texts = Field(default_factory=dict, exclude_if=lambda texts: not texts)
+    inherited: Texts = Field(default_factory=dict, exclude_if=is_empty)
     # The file's metadata. ``imaging/metadata/file_metadata.py`` ranks XMP, EXIF and IPTC.
     embedded: Texts = Field(default_factory=dict, exclude=True)
     sidecar: Texts = Field(default_factory=dict)  # from the sidecar file; see also ``with_blanks``
     upload: Texts = Field(default_factory=dict)  # the form fields
     edits: Texts = Field(default_factory=dict)  # later changes; "" removes a text
     # True if the fields of the sidecar are stored in ``upload``.
-    mixed: bool = Field(default=False, exclude_if=lambda mixed: not mixed)
+    mixed: bool = Field(default=False, exclude_if=is_empty)
 
     @property
     def of_file(self) -> dict[str, str]:
@@ -140,7 +142,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
     def inherited_fields(self) -> tuple[str, ...]:
         """The fields of the status document that show an inherited text, as dotted paths."""
         shown = _by_path(self.shown)
-        own = _by_path(self.model_copy(update={"inherited": {}}).shown)
+        own = _by_path(replace(self, inherited={}).shown)
         return tuple(sorted(path for path, value in shown.items() if value != own.get(path)))
 
     @property
@@ -177,12 +179,12 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         """
         kept = {*self.overridden_names, *_LABELS}
         blanks = {name: "" for name in lost_names if name not in kept}
-        return self.model_copy(update={"sidecar": {**self.sidecar, **blanks}})
+        return replace(self, sidecar={**self.sidecar, **blanks})
 
     def adding(self, *, upload: Texts | None = None, edits: Texts | None = None) -> TextLayers:
         upload = {**self.upload, **(upload or {})}
         edits = {**self.edits, **(edits or {})}
-        return self.model_copy(update={"upload": upload, "edits": edits})
+        return replace(self, upload=upload, edits=edits)
 
     def with_new_file(self, filename: str, embedded: Texts, *, keep: bool = True) -> TextLayers:
         """Return these layers for a replacement, which may *keep* the texts of earlier files."""
@@ -217,7 +219,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         editable = (ALT_TEXT, *OF_FILE) if was_edited else ()
         edits = {name: text for name, text in texts.items() if name in editable}
         upload = {name: text for name, text in texts.items() if name not in editable}
-        return self.model_copy(update={"upload": upload, "edits": edits, "mixed": True})
+        return replace(self, upload=upload, edits=edits, mixed=True)
 
     def with_upload(
         self, upload: Texts, sidecar: Texts | None, *, fixed: Collection[str] = ()

@@ -1,7 +1,7 @@
 """Batches: photos uploaded together under a name that the client chooses."""
 
 import unicodedata
-from typing import Final
+from typing import Annotated, Final
 
 from pydantic import BaseModel, Field
 
@@ -13,8 +13,8 @@ MAX_BATCH_LENGTH: Final = 64  # characters: enough for any identifier
 class Batch(BaseModel, frozen=True, extra="ignore", populate_by_name=True):
     """A batch of photos."""
 
-    id: str = Field(alias="_id")
-    sort_key: str = Field(alias="place")  # a UUIDv7 from the time of the first upload
+    id: Annotated[str, Field(alias="_id")]
+    sort_key: Annotated[str, Field(alias="place")]  # a UUIDv7 from the time of the first upload
     by: tuple[str, ...] = ()  # the API keys and users that uploaded its photos
 
 

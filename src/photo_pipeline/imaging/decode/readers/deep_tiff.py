@@ -1,6 +1,6 @@
 """Decode a TIFF with several channels of 16 bits. Pillow keeps 8 bits, or cannot unpack it."""
 
-from typing import IO, Any, Final, cast
+from typing import IO, Any, Final, cast, override
 
 import imagecodecs
 import numpy as np
@@ -40,6 +40,7 @@ class DeepGreyTiff(WholeFrames, Tiff):
     def decode_values(self, data: bytes) -> NDArray[Any]:
         return tiff_values(self, data)
 
+    @override
     def decode_frame(self) -> Image.Image:
         file = cast("IO[bytes]", self.fp)
         file.seek(0)

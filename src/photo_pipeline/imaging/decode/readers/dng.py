@@ -8,7 +8,7 @@ or Lightroom edits. Sensor data that is compressed with JPEG XL cannot be develo
 """
 
 import io
-from typing import IO, Final, cast
+from typing import IO, Final, cast, override
 
 import rawpy
 from PIL import Image
@@ -33,6 +33,7 @@ SRGB_GAMMA: Final = (2.4, 12.92)
 class UnrotatedTiff(Tiff):
     """A TIFF that is decoded without its orientation."""
 
+    @override
     def getexif(self) -> Image.Exif:
         """Return no tags, because Pillow applies the orientation that it finds here."""
         return Image.Exif()
@@ -43,6 +44,7 @@ class Dng(WholeFrames):
 
     format = "DNG"
 
+    @override
     def _open(self) -> None:
         self.negative = read_negative(cast("IO[bytes]", self.fp))
         self._size = self.negative.size
@@ -50,12 +52,14 @@ class Dng(WholeFrames):
         self.info["has_more"] = self.negative.has_more
         self.getexif()[ORIENTATION] = self.negative.orientation
 
+    @override
     def decode_frame(self) -> Image.Image:
         page = self.negative.rendered
         image = self._preview(page) if page else self._developed(self.size)
         add_profile(self, image.info.get("icc_profile"))
         return as_mode(image, "RGB")
 
+    @override
     def draft(
         self, _mode: str | None, size: tuple[int, int] | None, /
     ) -> tuple[str, tuple[int, int, float, float]] | None:

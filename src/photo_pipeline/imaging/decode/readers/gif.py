@@ -1,6 +1,6 @@
 """Read a GIF as browsers do."""
 
-from typing import Final
+from typing import Final, override
 
 from PIL import Image
 from PIL.GifImagePlugin import GifImageFile
@@ -22,6 +22,7 @@ class Gif(GifImageFile):
 
     _sub_blocks = 0
 
+    @override
     def data(self) -> bytes | None:
         """Count the sub-blocks, each of which Pillow reads with this method."""
         self._sub_blocks += 1
@@ -29,7 +30,8 @@ class Gif(GifImageFile):
             raise UnreadableImageError("The image cannot be read: it is cut into too many parts.")
         return super().data()
 
-    def _seek(self, frame: int, update_image: bool = True) -> None:  # noqa: FBT001, FBT002  # Pillow's
+    @override
+    def _seek(self, frame: int, update_image: bool = True) -> None:  # Pillow's
         if frame > MAX_FRAMES:
             raise EOFError
         self.disposal_method = 0  # or a frame without a method would inherit the previous one
@@ -49,6 +51,7 @@ class Gif(GifImageFile):
         self.im = self.im.crop((0, 0, width, height))
         self._size = width, height
 
+    @override
     def load_end(self) -> None:
         """Composite the first frame on a transparent canvas; Pillow draws later frames onto it."""
         super().load_end()

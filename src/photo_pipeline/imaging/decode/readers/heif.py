@@ -1,7 +1,7 @@
 """Read the formats in HEIF containers: AVIF and HEIC."""
 
 from contextlib import suppress
-from typing import IO, Any, Final
+from typing import IO, Any, Final, override
 
 import imagecodecs
 import numpy as np
@@ -40,6 +40,7 @@ class Avif(AvifImageFile):
         """Decode with the libavif of imagecodecs, because Pillow's gives only 8 bits."""
         return np.asarray(imagecodecs.avif_decode(data, index=0, numthreads=1))
 
+    @override
     def load(self) -> Any:
         """Double Pillow's pixel limit for this call, because it gives libavif only half of it."""
         limit = Image.MAX_IMAGE_PIXELS
@@ -60,6 +61,7 @@ class CroppedAvif(WholeFrames):
         self._box = box
         super().__init__(source)
 
+    @override
     def _open(self) -> None:
         left, top, right, bottom = self._box
         self._size = right - left, bottom - top
@@ -72,12 +74,15 @@ class CroppedAvif(WholeFrames):
     def bit_depth(self) -> int:
         return self._whole.bit_depth
 
+    @override
     def seek(self, frame: int) -> None:
         self._whole.seek(frame)
 
+    @override
     def tell(self) -> int:
         return self._whole.tell()
 
+    @override
     def decode_frame(self) -> Image.Image:
         return self._whole.crop(self._box)
 

@@ -8,7 +8,7 @@ import ctypes
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from importlib import import_module
-from typing import IO, Any, Final, cast
+from typing import IO, Any, Final, cast, override
 
 import numpy as np
 from numpy.typing import NDArray
@@ -57,6 +57,7 @@ class JpegXl(WholeFrames):
 
     format = "JXL"
 
+    @override
     def _open(self) -> None:
         self._data = cast("IO[bytes]", self.fp).read()
         with _decoder(self._data) as (call, info):
@@ -80,6 +81,7 @@ class JpegXl(WholeFrames):
         self.getexif()[ExifTags.Base.Orientation] = info[ORIENTATION]
         self.info["has_more"] = info[IS_ANIMATED] or info[HAS_PREVIEW] or has_gain_map(self._data)
 
+    @override
     def decode_frame(self) -> Image.Image:
         return Image.frombytes(self.mode, self.size, self._decode(self._data, bits=8).data)
 

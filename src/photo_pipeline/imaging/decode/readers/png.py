@@ -1,6 +1,6 @@
 """Read a PNG, also an animated one."""
 
-from typing import IO, Any, Final, NamedTuple
+from typing import IO, Any, Final, NamedTuple, override
 
 from PIL import PngImagePlugin
 from PIL.PngImagePlugin import Disposal, PngImageFile, PngStream
@@ -19,6 +19,7 @@ CICP_BYTES: Final = 4  # primaries, transfer function, matrix and range
 class Chunks(PngStream):
     """The chunks of a PNG. Wrong checksums are ignored in ancillary chunks."""
 
+    @override
     def crc(self, cid: bytes, data: bytes) -> None:
         """Check critical chunks, whose names begin with a capital (PNG third edition, 5.4)."""
         if cid[:1].isupper():
@@ -35,6 +36,7 @@ PngImagePlugin.MAX_TEXT_CHUNK = HEAD_BYTES
 class Png(PngImageFile):
     """A PNG whose frames are cleared to its transparent colour. Pillow clears them to zero."""
 
+    @override
     def seek(self, frame: int) -> None:
         if frame < self.tell():
             super().seek(min(frame, 0))

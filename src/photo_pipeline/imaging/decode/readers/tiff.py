@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 from importlib import import_module
-from typing import IO, Any, Final
+from typing import IO, Any, Final, override
 
 from PIL import TiffImagePlugin
 from PIL.TiffImagePlugin import (
@@ -61,6 +61,7 @@ _add_missing_modes()
 class Tiff(TiffImageFile):
     """A TIFF; raises UnsupportedFormatError for kinds that Pillow cannot read."""
 
+    @override
     def _setup(self) -> None:
         try:
             super()._setup()

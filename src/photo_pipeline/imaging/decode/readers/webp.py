@@ -1,6 +1,6 @@
 """Read a WebP, also an animated one."""
 
-from typing import Any, Final
+from typing import Any, Final, override
 
 from PIL import Image
 from PIL.WebPImagePlugin import WebPImageFile
@@ -16,12 +16,14 @@ class WebP(WebPImageFile):
 
     _decoded_frame: int | None = None
 
+    @override
     def load(self) -> Any:
         if self._decoded_frame != self.tell():
             super().load()
             self._decoded_frame = self.tell()
         return Image.Image.load(self)
 
+    @override
     def seek(self, frame: int) -> None:
         if frame != self.tell():
             self.info = NO_TIMING | self.info

@@ -1,7 +1,7 @@
 """The base of our own plug-ins, whose libraries decode a whole frame in one call."""
 
 from abc import abstractmethod
-from typing import Any
+from typing import Any, override
 
 from PIL import Image
 from PIL.ImageFile import ImageFile
@@ -16,6 +16,7 @@ class WholeFrames(ImageFile):
     def decode_frame(self) -> Image.Image:
         """Return the current frame, in the mode and size of this image."""
 
+    @override
     def load(self) -> Any:
         if self._decoded_frame != self.tell():
             self.im = self.decode_frame().im

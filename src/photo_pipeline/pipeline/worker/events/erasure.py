@@ -4,6 +4,7 @@ An event contains the status document as it was, and may wait for days if its re
 each attempt first checks whether the photo or its owner has been erased since.
 """
 
+from copy import replace
 from dataclasses import dataclass
 
 import structlog
@@ -57,7 +58,7 @@ class WithoutErasedData:
     async def _with_current_document(self, event: OutcomeEvent) -> OutcomeEvent:
         photo = await self.stores.photos.get(event.photo_id)
         if photo.fully_erased:  # the document may still name the owner if the erasure failed
-            photo = photo.model_copy(update={"owner": None})
-            event = event.model_copy(update={"by": None, "key_id": None})
+            photo = replace(photo, owner=None)
+            event = replace(event, by=None, key_id=None)
         document = status_document(photo, self.public_url, for_event=True)
-        return event.model_copy(update={"owner": photo.owner, "photo": document})
+        return replace(event, owner=photo.owner, photo=document)

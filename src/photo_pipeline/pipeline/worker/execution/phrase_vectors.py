@@ -3,6 +3,7 @@
 import asyncio
 import time
 from collections.abc import Iterable, Mapping
+from itertools import batched
 from typing import Any, Final
 
 import structlog
@@ -37,8 +38,7 @@ class PhraseVectors:
             phrase: self._cached[phrase] for phrase in unique_phrases if phrase in self._cached
         }
         uncached_phrases = tuple(phrase for phrase in unique_phrases if phrase not in vectors)
-        for start in range(0, len(uncached_phrases), MAX_PHRASES):
-            batch = uncached_phrases[start : start + MAX_PHRASES]
+        for batch in batched(uncached_phrases, MAX_PHRASES):
             response = await self._ask(SearchRequest(phrases=batch))
             new_vectors = dict(zip(batch, response.vectors, strict=True))
             vectors |= new_vectors

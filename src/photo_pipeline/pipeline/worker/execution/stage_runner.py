@@ -4,7 +4,8 @@ import hashlib
 import zlib
 from collections.abc import AsyncGenerator, Mapping, Sequence
 from contextlib import ExitStack, aclosing
-from dataclasses import dataclass, field, replace
+from copy import replace
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, Rendition, utc_now
@@ -272,7 +273,7 @@ def _edit_files(photo: Photo, stage: str) -> dict[str, bytes]:
 def with_slot(photo: Photo, stage: str, **changes: Any) -> Photo:
     """Return a copy of *photo* with *changes* to the state of one *stage*."""
     state = photo.stages[stage].model_copy(update=changes)
-    return photo.model_copy(update={"stages": {**photo.stages, stage: state}})
+    return replace(photo, stages={**photo.stages, stage: state})
 
 
 def checked(output: Output, announced: Sequence[str]) -> Output:

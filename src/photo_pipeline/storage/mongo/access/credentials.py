@@ -34,7 +34,7 @@ class StoredUploadUrl(BaseModel, frozen=True, populate_by_name=True):
     The store of photos accepts ``photo_id`` only once, so the URL is single-use in all processes.
     """
 
-    photo_id: str = Field(alias="_id")
+    photo_id: Annotated[str, Field(alias="_id")]
     token: str  # the SHA-256 of the URL's secret part, in hex
     preset: str | None
     metadata: Mapping[str, Any]
@@ -55,7 +55,7 @@ class Download(BaseModel, frozen=True, populate_by_name=True):
     With ``share``, it is a download link, whose ``id`` is the SHA-256 of its secret.
     """
 
-    id: str = Field(alias="_id")
+    id: Annotated[str, Field(alias="_id")]
     photos: tuple[str, ...]
     picture: str
     expires_at: datetime
@@ -69,7 +69,7 @@ class Download(BaseModel, frozen=True, populate_by_name=True):
 class StoredToken(BaseModel, frozen=True, populate_by_name=True):
     """An owner's token."""
 
-    digest: str = Field(alias="_id")  # the SHA-256 of the token, in hex
+    digest: Annotated[str, Field(alias="_id")]  # the SHA-256 of the token, in hex
     owner: str
     scopes: tuple[str, ...]
     # A stored token may have null, and then has the default preset.

@@ -7,7 +7,7 @@ unfinished upload has a *reservation* of quota, in the field ``holds`` of its ow
 import asyncio
 from collections.abc import Collection
 from datetime import datetime, timedelta
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
 from pydantic import BaseModel, Field
 from pymongo import IndexModel
@@ -30,7 +30,7 @@ _LONGEST_IDLE_FIRST: Final = [("active_at", 1), ("_id", 1)]
 class ResumableUpload(BaseModel, frozen=True, populate_by_name=True):
     """A resumable upload. Its ``id`` is the id of its photo, which can be inserted only once."""
 
-    id: str = Field(alias="_id")
+    id: Annotated[str, Field(alias="_id")]
     holder: str | None  # the key or owner that may continue it; None once it has been ended
     owner: str | None
     length: int

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 from datetime import datetime, timedelta
-from typing import Final
+from typing import Final, override
 
 import pymongo
 
@@ -41,6 +41,7 @@ class LatestBackup:
     def needs_attention(self) -> bool:
         return self.is_overdue or self.problem is not None
 
+    @override
     def __str__(self) -> str:
         text = f"the latest backup is from {self.at:%F %H:%M} UTC"
         if self.problem:

@@ -60,7 +60,11 @@ def only_words(selection: Selection) -> Selection:
 
 def _tag_terms(selection: Selection) -> list[Iterable[str]]:
     """Return the alternative tags of each term. A photo needs one tag of every term."""
-    terms = selection.tags if selection.tag is None else (selection.tag, *selection.tags)
+    terms = (
+        selection.all_tags
+        if selection.any_tag is None
+        else (selection.any_tag, *selection.all_tags)
+    )
     return [(term,) if isinstance(term, str) else term for term in terms]
 
 

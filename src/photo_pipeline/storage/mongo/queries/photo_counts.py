@@ -112,7 +112,7 @@ class MongoPhotoCounts:
         if selection.statuses == NOT_DELETED and has_search_terms and not reads_documents:
             # The index of the search keys lacks the status. So count photos of any status, and
             # subtract the few deleted photos, which is ten times faster than reading all others.
-            if not selection.tags:  # a deleted photo has no tags
+            if not selection.all_tags:  # a deleted photo has no tags
                 deleted_matches = {**matching, "status": PhotoStatus.DELETED}
             del matching["status"]
         return await _unless_too_slow(self._difference(matching, deleted_matches, bounds))

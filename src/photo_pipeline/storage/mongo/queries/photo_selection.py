@@ -46,9 +46,9 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
     matching: Document = {"status": {"$in": list(selection.statuses)}}
     optional = (
         ("position.stage", selection.stage),
-        (TAGS, selection.tag),
+        (TAGS, selection.any_tag),
         ("found.faces", selection.faces),
-        ("found.colours", selection.colour),
+        ("found.colours", selection.any_colour),
         ("sha256", selection.sha256),
         ("owner", selection.owners),
         ("error.code", selection.error),
@@ -62,8 +62,8 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
     if selection.without_alt_text and not selection.for_visitors:
         matching |= WITHOUT_ALT_TEXT
     conditions: list[Document] = [{KEYS: _any_of(each)} for each in selection.keys]
-    conditions += [{TAGS: one_or_any(tag)} for tag in selection.tags]
-    conditions += [{"found.colours": colour} for colour in selection.colours]
+    conditions += [{TAGS: one_or_any(tag)} for tag in selection.all_tags]
+    conditions += [{"found.colours": colour} for colour in selection.all_colours]
     if selection.folders:
         conditions.append(_in_folders(selection.folders))
     for word in selection.words:

@@ -11,6 +11,7 @@ from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, 
 from contextlib import ExitStack, aclosing, suppress
 from dataclasses import dataclass
 from io import BytesIO
+from itertools import batched
 from pathlib import PurePath
 from typing import BinaryIO, Final
 from zlib import crc32
@@ -236,8 +237,7 @@ async def documents(
     photos: ScopedPhotos, photo_ids: Sequence[str]
 ) -> AsyncIterator[tuple[str, Photo | None]]:
     """Yield each of *photo_ids* in order, with its status document if there is one."""
-    for start in range(0, len(photo_ids), _BATCH_SIZE):
-        ids = photo_ids[start : start + _BATCH_SIZE]
+    for ids in batched(photo_ids, _BATCH_SIZE):
         by_id = {photo.id: photo for photo in await photos.get_all(ids)}
         for photo_id in ids:
             yield photo_id, by_id.get(photo_id)

@@ -12,7 +12,7 @@ manual describes neither, so ``test_zip_format.py`` checks the records with ``un
 from datetime import UTC, datetime
 from io import BytesIO, UnsupportedOperation
 from struct import pack
-from typing import Final
+from typing import Final, override
 from zipfile import ZipFile, ZipInfo
 
 _UTF_8: Final = 1 << 11  # without this flag, some versions of Python prefer code page 437
@@ -61,9 +61,11 @@ class _FileTail(BytesIO):
         super().__init__()
         self._start = start
 
+    @override
     def tell(self) -> int:
         return self._start + super().tell()
 
+    @override
     def seek(self, _offset: int, _whence: int = 0, /) -> int:
         raise UnsupportedOperation("seek")  # ZipFile then only appends
 

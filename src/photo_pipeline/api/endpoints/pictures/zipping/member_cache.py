@@ -7,6 +7,7 @@ document costs several times as much as reading it.
 from collections.abc import Sequence
 from contextlib import suppress
 from hashlib import sha256
+from itertools import batched
 from typing import Final
 
 from aiohttp import web
@@ -39,8 +40,8 @@ class MemberCache:
         Raises the error of any other photo that has no member now.
         """
         by_id: dict[str, Member] = {}
-        for start in range(0, len(photo_ids), BATCH_SIZE):
-            for encoded in await self._photos.encoded(photo_ids[start : start + BATCH_SIZE]):
+        for batch in batched(photo_ids, BATCH_SIZE):
+            for encoded in await self._photos.encoded(batch):
                 if member := await self._member(encoded, share):
                     by_id[member.photo_id] = member
         return [by_id[photo_id] for photo_id in photo_ids if photo_id in by_id]
