@@ -36,9 +36,11 @@ class RealPhotos(MongoPhotos):
         with self._injector.effect("remove"):
             return await super().remove(photo_id)
 
-    async def _update(self, photo_id: str, run: int, changes: Sequence[Change]) -> Applied:
+    async def _update(
+        self, photo_id: str, run: int, changes: Sequence[Change], *more: Photo | None
+    ) -> Applied:
         with self._injector.effect(" + ".join(change.entry.type for change in changes)):
-            result = await super()._update(photo_id, run, changes)
+            result = await super()._update(photo_id, run, changes, *more)
         if result.applied:
             self.purges += [(photo_id, change.purge) for change in changes if change.purge]
         return result

@@ -438,6 +438,12 @@ class Photo(OriginalFile, frozen=True):
     """The time of the latest replacement that has inherited nothing, at the client's request."""
     former_originals: tuple[FormerOriginal, ...] = Field(default=(), exclude_if=is_empty)
 
+    # Publication
+    published_at: datetime | None = Field(default=None, exclude_if=is_none)
+    """When the photo first became ``public``; see ``rules/publication.py``."""
+    tracks_publication: bool = Field(default=False, exclude_if=is_empty)
+    """A stored photo may lack this. It may then have been public without ``published_at``."""
+
     # Hiding and other takedowns
     private: bool = Field(default=False, exclude_if=is_empty)
     private_by_owner: bool = Field(default=False, exclude_if=is_empty)

@@ -83,6 +83,7 @@ KEPT = (
     # The history
     *("revision", "timeline", "created_at", "updated_at", "finished_at", "replaced_at"),
     *("file_since", "texts_dropped_at", "swapped_after", "recovered_at_revision"),
+    *("published_at", "tracks_publication"),
     *("texts_version", "picture_texts_version", "was_moved", "was_restricted"),
     # The last run
     *("status", "deferred", "run", "preset", "preset_requested_at", "pipeline", "error"),

@@ -125,6 +125,10 @@ PUBLIC_MEANS: Final = (
     "Whether a visitor without credentials gets at least one rendition. This is false if the photo "
     "is private or held, if its preset makes no public rendition, or if it has no rendition yet."
 )
+PUBLISHED_AT_MEANS: Final = (
+    "When the photo first became `public`. Null until then. It never changes, even if the photo is "
+    "hidden and published again."
+)
 RESTORABLE_MEANS: Final = (
     "Until when `POST /photos/{id}/restore` can restore this deleted photo. Missing if the photo "
     "is not in the trash."
@@ -345,6 +349,7 @@ class StatusDocument(_Document, frozen=True):
     origin: Origin | None = Field(default=None, description=ORIGIN_MEANS)
     data_mining: str | None = Field(default=None, description=DATA_MINING_MEANS)
     created_at: datetime = Field(description="When the photo was uploaded.")
+    published_at: datetime | None = Field(default=None, description=PUBLISHED_AT_MEANS)
     updated_at: datetime = Field(description="When the photo last changed.")
     finished_at: datetime | None = Field(description="When the run ended. Null until then.")
     restorable_until: datetime | None = Field(

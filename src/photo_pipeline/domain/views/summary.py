@@ -73,6 +73,7 @@ class PhotoSummary(TolerantModel, frozen=True, extra="ignore"):
     origin: Origin | None = Field(default=None, description=document.ORIGIN_MEANS)
     data_mining: str | None = Field(default=None, description=document.DATA_MINING_MEANS)
     created_at: datetime
+    published_at: datetime | None = Field(default=None, description=document.PUBLISHED_AT_MEANS)
     updated_at: datetime
     finished_at: datetime | None
     restorable_until: datetime | None = Field(
