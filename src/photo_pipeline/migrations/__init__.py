@@ -1,5 +1,7 @@
 """Repair the data of earlier releases; docs/operations/upgrade.md has the steps for operators.
 
+``registry`` lists the migrations that run by themselves, and ``scan`` records their progress.
+
 module           releases      what it does
 clean_renditions up to 0.11.0  restricts the clean renditions of photos with a site's own watermark
 job_terms        up to 1.0.0   erases the search terms that these releases' erasures leave in jobs

@@ -2,7 +2,7 @@
 
 Up to release 0.11.0, a preset that named no ``unmarked`` was stored with ``served``. This migration
 gives such a stored preset the default, ``redirected``. It selects presets by their form: they lack
-``visitor_renditions``. So it resumes, and also finds the photos of a restored backup.
+``visitor_renditions``. A choice of ``served`` is stored there too, so one pass decides each preset.
 
 The API runs it, because only the presets file says whether the site has chosen ``served``. It goes
 through all photos in the background, and migrates a photo at once if a request asks for a picture.
@@ -11,8 +11,9 @@ photo shows only after its watermark that it has its owner's logo.
 """
 
 import asyncio
-from collections.abc import Mapping
-from datetime import datetime, timedelta
+from collections.abc import Mapping, Sequence
+from datetime import timedelta
+from functools import partial
 from typing import Any, Final
 
 import structlog
@@ -34,12 +35,13 @@ from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
 from photo_pipeline.domain.values.facts.watermark import OWNER_LOGO
 from photo_pipeline.errors import RetryableError
+from photo_pipeline.migrations.scan import Scan
 from photo_pipeline.pipeline.stages import load_all
+from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import (
     Collection,
     Database,
     Document,
-    find_all,
     find_one,
     mongo_errors,
 )
@@ -47,11 +49,10 @@ from photo_pipeline.storage.mongo.events.purges import purge_fields
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.photo_changes import changed_keys
 from photo_pipeline.storage.mongo.queries.paging import read_pages
+from photo_pipeline.storage.mongo.queries.recent_changes import BY_CHANGE
 
 log = structlog.get_logger()
 
-PAGE_SIZE: Final = 1000
-PAUSE_S: Final = 0.05  # after each page, so that MongoDB has time for requests
 RETRY_INTERVAL_S: Final = 5.0
 CHECK_INTERVAL_S: Final = 60.0
 OVERLAP: Final = timedelta(minutes=1)
@@ -78,12 +79,27 @@ def _old_form(path: str) -> Document:
     }
 
 
+_JOBS: Final = Scan(
+    name="clean renditions in jobs",
+    collection="jobs",
+    query={"plan": {"$ne": None}},
+    fields=_FIELDS,
+)
+_PHOTOS: Final = Scan(
+    name="clean renditions",
+    query={"$or": [_old_form(path) for path in _PATHS_IN_PHOTOS]},
+    fields=_FIELDS,
+)
+SCANS: Final = (_JOBS, _PHOTOS)  # jobs come first, because they give their presets to photos
+
+
 class CleanRenditionsMigration:
     """Migrates the presets in photos and in the plans of jobs."""
 
     def __init__(self, database: Database, plans: Plans) -> None:
+        self._database = database
         self._photos = database["photos"]
-        self._jobs = database["jobs"]
+        self._checked_until = MongoBookmark(database, "clean renditions of changed photos")
         self._long_values = LongValues(database)
         self._plans = plans
         self._stages = load_all()
@@ -99,54 +115,46 @@ class CleanRenditionsMigration:
         await self._migrate(self._photos, await find_one(self._photos, {"_id": photo_id}))
 
     async def keep_running(self) -> None:
-        """Migrate all jobs and photos, and from then on the photos that change."""
-        since = None
-        while True:
-            started_at = utc_now()
-            await self.run(since)
-            since = started_at - OVERLAP
-            await asyncio.sleep(CHECK_INTERVAL_S)
-
-    async def run(self, since: datetime | None = None) -> None:
-        """Migrate all jobs and photos, or only the photos that have changed since *since*.
-
-        Wait for MongoDB if it is unavailable.
-        """
         while True:
             try:
-                return await self._migrate_all(since)
+                await self.run()
             except RetryableError as error:
                 log.info("migration.interrupted", code=error.code, error=error.message)
-            await asyncio.sleep(RETRY_INTERVAL_S)
+                await asyncio.sleep(RETRY_INTERVAL_S)
+            else:
+                await asyncio.sleep(CHECK_INTERVAL_S)
 
-    async def _migrate_all(self, since: datetime | None) -> None:
-        jobs = 0
-        if since is None:  # jobs come first, because they give their presets to photos
-            jobs = await self._migrate_each(self._jobs, {"plan": {"$ne": None}})
-        old_photos = {"$or": [_old_form(path) for path in _PATHS_IN_PHOTOS]}
-        photos = await self._migrate_each(self._photos, old_photos, since)
-        if jobs or photos:
-            log.info("migration.done", migration="clean renditions", photos=photos, jobs=jobs)
-
-    async def _migrate_each(
-        self, collection: Collection, query: Document, since: datetime | None = None
-    ) -> int:
-        """Migrate the documents that match *query*; return how many have changed."""
-        if since is None:
-            pages = read_pages(collection, {}, [("_id", 1)], [], size=PAGE_SIZE)
-        else:
-            recent = {"updated_at": {"$gte": since}}
-            pages = read_pages(collection, recent, [("updated_at", 1)], [], size=PAGE_SIZE)
+    async def run(self) -> None:
+        """Finish the pass over all jobs and photos, and migrate the photos that have changed."""
+        await self._checked_until.advance(None, utc_now() - OVERLAP)  # only before the first pass
         changed = 0
-        # Filter page by page. Few documents may match, so one query could exceed its time limit.
-        async for page in pages:
-            in_page = {"_id": {"$in": [each["_id"] for each in page]}}
-            for document in await find_all(collection, in_page | query, list(_FIELDS)):
-                try:
-                    changed += await self._migrate(collection, document)
-                except ValidationError as error:
-                    log.error("migration.unreadable", id=document["_id"], error=str(error))
-            await asyncio.sleep(PAUSE_S)
+        for scan in SCANS:
+            migrate = partial(self._migrate_page, scan)
+            changed += await scan.run(self._database, migrate, asyncio.Event())
+        changed += await self._migrate_changed_photos()
+        if changed:
+            log.info("migration.done", migration=_PHOTOS.name, documents=changed)
+
+    async def _migrate_changed_photos(self) -> int:
+        started_at = utc_now()
+        since = await self._checked_until.position()
+        recent = {"updated_at": {"$gte": since}}
+        migrate = partial(self._migrate_page, _PHOTOS)
+        changed = 0
+        async for page in read_pages(self._photos, recent, BY_CHANGE, []):
+            changed += await _PHOTOS.migrate_among(page, self._database, migrate)
+        await self._checked_until.advance(since, started_at - OVERLAP)
+        return changed
+
+    async def _migrate_page(
+        self, scan: Scan, database: Database, documents: Sequence[Document]
+    ) -> int:
+        changed = 0
+        for document in documents:
+            try:
+                changed += await self._migrate(database[scan.collection], document)
+            except ValidationError as error:
+                log.error("migration.unreadable", id=document["_id"], error=str(error))
         return changed
 
     async def _migrate(self, collection: Collection, document: Document | None) -> bool:

@@ -7,41 +7,27 @@ They dropped a job's list of photos soon after its end, so it is unknown which h
 But an erasure has removed their ``terms_hash``, so a job with a hash keeps its terms.
 """
 
-import asyncio
 import json
 import re
-from datetime import timedelta
+from collections.abc import Sequence
 from typing import Final
 
 from photo_pipeline.domain.rules.removal.erasure import ERASED, is_harmless_term
-from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
+from photo_pipeline.migrations.scan import Migration
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 
-INTERVAL_S: Final = 3600.0
-
-_END: Final = "end"
-"""The bookmark after the only pass. A restored backup brings its own bookmark, or none."""
 _USUAL_SPELLING: Final = re.compile(
     r"(owner|q|folder|file[\W_]*name|keyword|batch|creator|sha256|metadata)\b", re.IGNORECASE
 )
 
 
-async def erase_left_terms(database: Database, bookmark: MongoBookmark, stop: asyncio.Event) -> int:
-    """Go through the jobs once; return how many have lost terms."""
-    if await bookmark.take(pause=timedelta(0)) in (None, _END):
-        return 0
-    erasures = MongoErasures(database)
-    erased = 0
+async def _erase_left_terms(database: Database, jobs: Sequence[Document]) -> int:
+    with_terms = [job for job in jobs if _has_left_terms(job)]
     with mongo_errors():
-        async for job in database["jobs"].find({"terms_hash": None}, ["photos", "ambiguous_words"]):
-            if stop.is_set():
-                return erased
-            if _has_left_terms(job):
-                await erasures.erase_terms_of(job)
-                erased += 1
-    await bookmark.move(_END)
-    return erased
+        for job in with_terms:
+            await MongoErasures(database).erase_terms_of(job)
+    return len(with_terms)
 
 
 def _has_left_terms(job: Document) -> bool:
@@ -50,3 +36,12 @@ def _has_left_terms(job: Document) -> bool:
         return True
     personal = (name for name in terms if not is_harmless_term(name))
     return any(terms[name] != ERASED and not _USUAL_SPELLING.match(name) for name in personal)
+
+
+MIGRATION: Final = Migration(
+    name="terms of jobs",
+    collection="jobs",
+    query={"terms_hash": None},
+    fields=["photos", "ambiguous_words"],
+    migrate=_erase_left_terms,
+)

@@ -9,6 +9,7 @@ from photo_pipeline.domain.values.search.label_rules import allowed_labels
 from photo_pipeline.runtime.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 
+NAME: Final = "search keys"
 INTERVAL_S: Final = 5.0
 """The interval is short, because jobs start slowly while any photo has outdated search keys. A
 round that finds nothing costs only three lookups."""

@@ -1,37 +1,26 @@
 """Remove the texts and vectors that earlier releases have left in tombstones (deleted photos)."""
 
-import asyncio
 from collections.abc import Sequence
-from datetime import timedelta
 from typing import Final
 
-from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
-from photo_pipeline.storage.mongo.recovery_records import MongoTombstones
+from photo_pipeline.domain.rules.changes import NO_TEXTS
+from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.migrations.scan import Migration
+from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
+from photo_pipeline.storage.mongo.photo_changes import changed_keys
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Photos
 
-INTERVAL_S: Final = 3600.0
-
-PAGE_SIZE: Final = 1000
-PAGES_PER_ROUND: Final = 25
-_END: Final = "end"
-"""The bookmark after the only pass. A restored backup brings its own bookmark, or none."""
+_CLEARED: Final = {**NO_TEXTS, **changed_keys(NO_TEXTS)}  # empties the texts and their search keys
 
 
-async def clean_tombstones(
-    tombstones: MongoTombstones, photos: Photos, bookmark: MongoBookmark, stop: asyncio.Event
-) -> int:
-    """Clean the tombstones that follow *bookmark*; return how many texts and vectors were found."""
-    cleaned = 0
-    after = await bookmark.take(pause=timedelta(0))
-    for _ in range(PAGES_PER_ROUND):
-        if after is None or after == _END or stop.is_set():
-            break
-        ids = await tombstones.ids(after, PAGE_SIZE)
-        cleaned += await tombstones.clear_texts(ids)
-        cleaned += await remove_vectors(ids, photos)
-        after = ids[-1] if len(ids) == PAGE_SIZE else _END
-        await bookmark.move(after)
-    return cleaned
+async def _clean(database: Database, tombstones: Sequence[Document]) -> int:
+    """Return how many texts and vectors were found."""
+    with_texts = [each["_id"] for each in tombstones if any(map(each.get, NO_TEXTS))]
+    with mongo_errors():
+        await database["photos"].update_many({"_id": {"$in": with_texts}}, {"$set": _CLEARED})
+    deleted = [each["_id"] for each in tombstones]
+    return len(with_texts) + await remove_vectors(deleted, MongoPhotos(database))
 
 
 async def remove_vectors(deleted: Sequence[str], photos: Photos) -> int:
@@ -42,3 +31,11 @@ async def remove_vectors(deleted: Sequence[str], photos: Photos) -> int:
         for photo_id, (run, _) in runs.items():
             await photos.vectors.remove(photo_id, run)
     return len(with_vector)
+
+
+MIGRATION: Final = Migration(
+    name="tombstones",
+    query={"status": PhotoStatus.DELETED, "trash": None},
+    fields=list(NO_TEXTS),
+    migrate=_clean,
+)

@@ -10,7 +10,7 @@ from typing import Final
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.rules.runs.job import JobAction
 from photo_pipeline.errors import BrokerUnavailableError
-from photo_pipeline.migrations import job_terms, search_keys, tombstones
+from photo_pipeline.migrations.registry import migration_tasks
 from photo_pipeline.pipeline import refused_events
 from photo_pipeline.pipeline.broker.connection import Link, open_link
 from photo_pipeline.pipeline.broker.dead_letter_queues import DeadLetterQueues
@@ -56,9 +56,8 @@ from photo_pipeline.storage.mongo.installation.state import (
     MongoTopologyPrefixes,
 )
 from photo_pipeline.storage.mongo.queries.review_backlog import MongoReviewBacklog
-from photo_pipeline.storage.mongo.recovery_records import MongoRecoverySources, MongoTombstones
+from photo_pipeline.storage.mongo.recovery_records import MongoRecoverySources
 from photo_pipeline.storage.mongo.reruns import successful_reruns
-from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 
 LINK_TIMEOUT_S: Final = 5.0  # ample for connecting, and short enough not to delay a stop
 PURGE_METRICS_INTERVAL_S: Final = 10.0
@@ -259,16 +258,6 @@ def _periodic_tasks(
     empty_expired = partial(retained_files.empty_expired, stores, blobs)
     remove_archived = partial(retained_files.remove_archived, photos, blobs)
     discard_uploads = partial(stores.resumable_uploads.discard_expired, blobs)
-    renew_keys = search_keys.reindex_task(MongoSearchKeys(resources.database))
-    clean_tombstones = partial(
-        tombstones.clean_tombstones,
-        MongoTombstones(resources.database),
-        photos,
-        bookmark("tombstones"),
-    )
-    erase_left_terms = partial(
-        job_terms.erase_left_terms, resources.database, bookmark("terms of jobs")
-    )
     close_superseded = superseded_dead_letters.SupersededDeadLetters(
         dead_letters=dead_letters,
         photos=photos,
@@ -313,17 +302,15 @@ def _periodic_tasks(
         PeriodicTask("trash", retained_files.INTERVAL_S, empty_expired),
         PeriodicTask("former originals", retained_files.INTERVAL_S, remove_archived),
         PeriodicTask("expired uploads", EXPIRY_INTERVAL_S, discard_uploads),
-        PeriodicTask("search keys", search_keys.INTERVAL_S, renew_keys),
         PeriodicTask("texts of deleted photos", ERASE_INTERVAL_S, erase_texts),
         PeriodicTask(
             "superseded dead letters", superseded_dead_letters.INTERVAL_S, close_superseded
         ),
         PeriodicTask("open dead letters", open_dead_letters.INTERVAL_S, measure_dead_letters),
-        PeriodicTask("tombstones", tombstones.INTERVAL_S, clean_tombstones),
-        PeriodicTask("terms of jobs", job_terms.INTERVAL_S, erase_left_terms),
         PeriodicTask("left events", stranded_events.INTERVAL_S, warn_of_stranded_events),
         PeriodicTask("takedowns", recovery_records.INTERVAL_S, write_records),
         PeriodicTask("owed purges", PURGE_METRICS_INTERVAL_S, measure_purges),
         PeriodicTask("waiting photos", waiting_photos.INTERVAL_S, measure_waiting),
         PeriodicTask("review backlog", review_backlog.INTERVAL_S, measure_review),
+        *migration_tasks(resources.database),
     )

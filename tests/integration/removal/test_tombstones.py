@@ -2,17 +2,13 @@
 
 import asyncio
 
-import pytest
-
 from photo_pipeline.domain.photo import Report
 from photo_pipeline.domain.rules.removal.trash import new_trash
 from photo_pipeline.domain.values.actor import NOBODY
 from photo_pipeline.domain.values.status import PhotoStatus
-from photo_pipeline.migrations import tombstones
-from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
+from photo_pipeline.migrations.tombstones import MIGRATION
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.mongo.recovery_records import MongoTombstones
 from photo_pipeline.storage.operations.reporting import add_report
 from photo_pipeline.storage.photos import Photos, mark_deleted
 from support.pipeline import make_photo
@@ -20,23 +16,16 @@ from support.vectors import vector
 
 
 async def _round(database: Database) -> int:
-    stores = MongoTombstones(database), MongoPhotos(database), MongoBookmark(database, "tombstones")
-    return await tombstones.clean_tombstones(*stores, asyncio.Event())
+    return await MIGRATION.run(database, MIGRATION.migrate, asyncio.Event())
 
 
-async def test_rounds_resume_and_end_after_one_pass(
-    database: Database, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(tombstones, "PAGE_SIZE", 2)
-    monkeypatch.setattr(tombstones, "PAGES_PER_ROUND", 2)
-    photos, deleted = (
-        MongoPhotos(database),
-        [make_photo(status=PhotoStatus.DELETED) for _ in "12345"],
-    )
+async def test_vectors_are_removed_in_one_pass(database: Database) -> None:
+    photos = MongoPhotos(database)
+    deleted = [make_photo(status=PhotoStatus.DELETED) for _ in "12345"]
     for photo in deleted:
         await photos.insert(photo)
         await photos.vectors.put(photo.id, photo.run, vector(), recipe=None)
-    assert [await _round(database) for _ in range(2)] == [4, 1]
+    assert await _round(database) == 5
     await photos.vectors.put(deleted[0].id, deleted[0].run, vector(), recipe=None)
     assert await _round(database) == 0
 

@@ -3,6 +3,7 @@
 import asyncio
 from base64 import b64encode
 from copy import deepcopy
+from datetime import timedelta
 
 import pytest
 
@@ -16,7 +17,7 @@ from photo_pipeline.domain.rules.removal.recovery_records import (
     RecoveryRecordKind,
 )
 from photo_pipeline.errors import StoreUnavailableError
-from photo_pipeline.migrations import clean_renditions
+from photo_pipeline.migrations import clean_renditions, scan
 from photo_pipeline.migrations.clean_renditions import CleanRenditionsMigration
 from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.storage.mongo.long_values import LongValues
@@ -57,7 +58,7 @@ def old_presets() -> Presets:
 @pytest.fixture
 async def site(monkeypatch):
     """A site that stores the old form until ``upgrade``."""
-    monkeypatch.setattr(clean_renditions, "PAUSE_S", 0)
+    monkeypatch.setattr(scan, "PAUSE_S", 0)
     async with watermarked_site({}) as site:
         site.services.plans.presets = old_presets()
         yield site
@@ -194,6 +195,22 @@ async def test_photo_that_becomes_due_after_the_first_pass_is_migrated(site, mon
     assert await visitor_gets(site, late) == "watermarked"
 
 
+async def test_restart_reads_only_the_photos_that_have_changed(site, monkeypatch) -> None:
+    monkeypatch.setattr(clean_renditions, "OVERLAP", timedelta(0))
+    await site.key.json("/owners/ada", "PUT", json={"logo": LOGO})
+    unchanged = await site.publish(preset="default")
+    late = await site.queue(preset="owners", owner="ada")
+    await upgrade(site).run()
+    await site.world.run()  # while no API runs
+    due = {"preset.stages.watermark.text": "Mine", "updated_at": utc_now() - timedelta(days=1)}
+    await site.world.photos.database["photos"].update_one({"_id": unchanged}, {"$set": due})
+
+    await upgrade(site).run()
+
+    assert "visitor_renditions" in stored(site, late)["preset"]
+    assert "visitor_renditions" not in stored(site, unchanged)["preset"]
+
+
 async def test_renewal_of_search_keys_does_not_undo_a_migration(site, monkeypatch) -> None:
     photo_id = await site.publish(preset="shop")
     before = stored(site, photo_id)
@@ -264,13 +281,13 @@ async def test_plan_of_a_job_is_migrated(site, fields) -> None:
 
 async def test_migration_resumes_after_a_kill(site, monkeypatch) -> None:
     photo_ids = [await site.publish(preset="shop") for _ in range(3)]
-    monkeypatch.setattr(clean_renditions, "PAGE_SIZE", 1)
+    monkeypatch.setattr(scan, "PAGE_SIZE", 1)
 
-    async def die(_: float) -> None:
+    async def die(*_: object) -> None:
         raise asyncio.CancelledError
 
     with monkeypatch.context() as patch, pytest.raises(asyncio.CancelledError):  # noqa: PT012
-        patch.setattr(clean_renditions.asyncio, "sleep", die)  # after the first page
+        patch.setattr(scan, "wait_for_stop", die)  # after the first page
         await upgrade(site).run()
     assert [await visitor_gets(site, each) for each in photo_ids] == [
         "watermarked",

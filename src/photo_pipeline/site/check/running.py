@@ -9,6 +9,7 @@ from typing import Final
 
 from photo_pipeline.domain.photo import DETECT, utc_now
 from photo_pipeline.errors import BrokerUnavailableError, StoreUnavailableError
+from photo_pipeline.migrations.registry import unfinished_migrations
 from photo_pipeline.pipeline.broker.missing_roles import missing_roles
 from photo_pipeline.pipeline.broker.queue_counts import QueueCount, count_existing
 from photo_pipeline.pipeline.broker.topology import Names
@@ -27,7 +28,7 @@ MAX_PURGE_WAIT: Final = timedelta(minutes=5)  # as in the alert PhotoPurgesOwed
 
 
 async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> dict[str, Finding]:
-    """Return the failing health checks, missing roles, late purges and dead letters, by subject.
+    """Return failing health checks, missing roles, late purges, migrations and dead letters.
 
     *own* has the findings of this command's own checks.
     """
@@ -38,6 +39,7 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
             failures = await MongoHealthReports(database).failed_checks()
             paused_stages = await MongoStagePauses(database).paused()
             purges = await MongoPurges(database).backlog()
+            migrations = await unfinished_migrations(database)
             dead_letters = await dead_letter_findings(database)
     except StoreUnavailableError:
         return {}  # the check of MongoDB reports an outage
@@ -56,6 +58,10 @@ async def running_findings(settings: Settings, own: Mapping[str, Finding]) -> di
             )
     if purges.oldest and utc_now() - purges.oldest > MAX_PURGE_WAIT:
         findings["running: purges"] = _late_purges(purges)
+    if migrations:
+        findings["running: migrations"] = warning(
+            f"not finished: {', '.join(migrations)}", "keep the roles api and reconcile running"
+        )
     return findings | dead_letters
 
 

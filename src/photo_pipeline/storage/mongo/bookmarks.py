@@ -1,11 +1,18 @@
 """Store the position of a periodic task, so that any process can resume it."""
 
 from datetime import timedelta
+from typing import Any
 
 from pymongo.errors import DuplicateKeyError
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.mongo.client import Database, mongo_errors, update_one
+from photo_pipeline.storage.mongo.client import (
+    Database,
+    find_one,
+    mongo_errors,
+    update_one,
+    upsert_if,
+)
 
 
 class MongoBookmark:
@@ -34,6 +41,20 @@ class MongoBookmark:
     async def move(self, position: str) -> None:
         """Let the next round begin at *position*."""
         await update_one(self._collection, self._by_id, {"$set": {"position": position}})
+
+    async def position(self) -> Any:
+        """Return the position, or None if there is none yet."""
+        stored = await find_one(self._collection, self._by_id)
+        return stored and stored.get("position")
+
+    async def advance(self, previous: object, position: object) -> None:
+        """Store *position*, unless another process or a restore has replaced *previous*."""
+        unchanged = {**self._by_id, "position": previous}
+        update = {"$set": {"position": position}}
+        if previous is None:
+            await upsert_if(self._collection, unchanged, update)
+        else:
+            await update_one(self._collection, unchanged, update)
 
     async def reset(self) -> None:
         with mongo_errors():

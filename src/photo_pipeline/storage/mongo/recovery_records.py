@@ -1,16 +1,14 @@
-"""Find the photos and owners that need recovery records, and clean up tombstones."""
+"""Find the photos and owners that need recovery records."""
 
-from collections.abc import AsyncGenerator, Sequence
+from collections.abc import AsyncGenerator
 from datetime import datetime
 from typing import Final
 
 from pymongo import ASCENDING
 
-from photo_pipeline.domain.rules.changes import NO_TEXTS
 from photo_pipeline.domain.values.owners import owner_hash
-from photo_pipeline.domain.values.status import VERDICT_EVENTS, EventType, PhotoStatus
-from photo_pipeline.storage.mongo.client import Database, find_all, mongo_errors, update_one
-from photo_pipeline.storage.mongo.photo_changes import changed_keys
+from photo_pipeline.domain.values.status import VERDICT_EVENTS, EventType
+from photo_pipeline.storage.mongo.client import Database, mongo_errors, update_one
 from photo_pipeline.storage.mongo.queries.paging import read_pages
 from photo_pipeline.storage.mongo.queries.photo_indexes import DELETION_JOB, HIDING_JOBS
 from photo_pipeline.storage.mongo.retention import BY_OWNER, WITHDRAW_FROM_OWNER
@@ -27,8 +25,6 @@ _TAKEN_DOWN: Final = {
         {"last_edit": {"$ne": None}},
     ]
 }
-
-_CLEARED: Final = {**NO_TEXTS, **changed_keys(NO_TEXTS)}  # empties the texts and their search keys
 
 
 class MongoRecoverySources:
@@ -108,25 +104,3 @@ class MongoRecoverySources:
                 in_page = {owner_hash(each[field]): each[field] for each in page}
                 owner_by_hash |= {digest: in_page[digest] for digest in hashes & in_page.keys()}
         return owner_by_hash
-
-
-class MongoTombstones:
-    """The deleted photos in the collection ``photos``."""
-
-    def __init__(self, database: Database) -> None:
-        self._collection = database["photos"]
-
-    async def ids(self, after: str, limit: int) -> list[str]:
-        """Return the ids of the first *limit* deleted photos after *after*, outside the trash."""
-        following = {"status": PhotoStatus.DELETED, "_id": {"$gt": after}, "trash": None}
-        found = await find_all(self._collection, following, ["_id"], sort=[("_id", 1)], limit=limit)
-        return [each["_id"] for each in found]
-
-    async def clear_texts(self, deleted: Sequence[str]) -> int:
-        """Clear the texts of the *deleted* photos; return how many photos had texts."""
-        with mongo_errors():
-            found = self._collection.find({"_id": {"$in": list(deleted)}}, list(NO_TEXTS))
-            ids = [each["_id"] async for each in found if any(each.get(name) for name in NO_TEXTS)]
-            if ids:
-                await self._collection.update_many({"_id": {"$in": ids}}, {"$set": _CLEARED})
-        return len(ids)

@@ -7,9 +7,8 @@ from dataclasses import replace
 import pytest
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.migrations import job_terms
+from photo_pipeline.migrations.job_terms import MIGRATION
 from photo_pipeline.storage.mongo import jobs as mongo_jobs
-from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from support.api import api_over
 from support.fakes.keyed_api import operator  # noqa: F401
@@ -43,9 +42,7 @@ async def erase(key, photo) -> None:
 
 
 async def migrate(world) -> int:
-    database = world.photos.database
-    bookmark = MongoBookmark(database, "terms of jobs")
-    return await job_terms.erase_left_terms(database, bookmark, asyncio.Event())
+    return await MIGRATION.run(world.photos.database, MIGRATION.migrate, asyncio.Event())
 
 
 @pytest.mark.parametrize(

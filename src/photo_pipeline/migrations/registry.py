@@ -1,0 +1,39 @@
+"""The list of migrations."""
+
+from functools import partial
+from typing import Final
+
+from photo_pipeline.migrations import clean_renditions, job_terms, search_keys, tombstones
+from photo_pipeline.migrations.scan import Migration
+from photo_pipeline.runtime.periodic import PeriodicTask
+from photo_pipeline.storage.mongo.client import Database, find_one
+from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
+
+MIGRATIONS: Final[tuple[Migration, ...]] = (
+    tombstones.MIGRATION,
+    job_terms.MIGRATION,
+)
+"""They run side by side, so none may depend on another."""
+
+INTERVAL_S: Final = 15.0  # how soon a migration resumes after an outage or a recovery
+
+
+def migration_tasks(database: Database) -> list[PeriodicTask]:
+    """Return the periodic tasks that run the migrations in ``reconcile``."""
+    tasks = [
+        PeriodicTask(each.name, INTERVAL_S, partial(each.run, database, each.migrate))
+        for each in MIGRATIONS
+    ]
+    renew_keys = search_keys.reindex_task(MongoSearchKeys(database))
+    return [*tasks, PeriodicTask(search_keys.NAME, search_keys.INTERVAL_S, renew_keys)]
+
+
+async def unfinished_migrations(database: Database) -> list[str]:
+    """Return the names of the migrations that have not reached all photos yet."""
+    if await find_one(database["photos"], {}, ["_id"]) is None:
+        return []
+    scans = (*MIGRATIONS, *clean_renditions.SCANS)
+    names = [scan.name for scan in scans if not await scan.has_ended(database)]
+    if not await MongoSearchKeys(database).is_complete():  # an index finds the outdated photos
+        names.append(search_keys.NAME)
+    return names

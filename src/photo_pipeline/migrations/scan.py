@@ -1,0 +1,78 @@
+"""Go through a collection once, and record the progress in the database.
+
+A scan resumes after a kill, and costs one lookup when it has ended. A restored backup brings its
+own progress, so its documents are migrated too.
+"""
+
+import asyncio
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import dataclass
+from typing import Final
+
+from pymongo import ASCENDING
+
+from photo_pipeline.runtime.lifecycle import wait_for_stop
+from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
+from photo_pipeline.storage.mongo.client import Database, Document, find_all
+
+PAGE_SIZE: Final = 500
+PAUSE_S: Final = 0.025  # after each page, so that MongoDB has time for requests
+
+_END: Final = "end"
+_BY_ID: Final = [("_id", ASCENDING)]
+
+type MigratePage = Callable[[Database, Sequence[Document]], Awaitable[int]]
+"""Migrate some documents, and return how many have changed.
+
+It gets a page again after a kill, or at the same time in another process. Other roles change the
+documents meanwhile, so an update must expect the values on which it depends.
+"""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Scan:
+    """One pass over the documents that match ``query``. Its progress is stored under ``name``."""
+
+    name: str
+    collection: str = "photos"
+    query: Document
+    fields: Sequence[str] | None  # None reads whole documents
+
+    async def has_ended(self, database: Database) -> bool:
+        return bool(await MongoBookmark(database, self.name).position() == _END)
+
+    async def run(self, database: Database, migrate: MigratePage, stop: asyncio.Event) -> int:
+        """Migrate the remaining documents; return how many have changed."""
+        bookmark = MongoBookmark(database, self.name)
+        changed = 0
+        while (after := await bookmark.position()) != _END:
+            following = {} if after is None else {"_id": {"$gt": after}}
+            page = await find_all(
+                database[self.collection], following, ["_id"], sort=_BY_ID, limit=PAGE_SIZE
+            )
+            changed += await self.migrate_among(page, database, migrate)
+            is_last_page = len(page) < PAGE_SIZE
+            await bookmark.advance(after, _END if is_last_page else page[-1]["_id"])
+            if is_last_page or await wait_for_stop(stop, PAUSE_S):
+                break
+        return changed
+
+    async def migrate_among(
+        self, page: Sequence[Document], database: Database, migrate: MigratePage
+    ) -> int:
+        """Migrate the matching documents among the ids of *page*.
+
+        Few documents may match, so one query for all of them could exceed its time limit.
+        """
+        in_page = {"_id": {"$in": [document["_id"] for document in page]}}
+        documents = await find_all(
+            database[self.collection], in_page | self.query, self.fields, sort=_BY_ID, hint=_BY_ID
+        )
+        return await migrate(database, documents) if documents else 0
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Migration(Scan):
+    """A scan that needs nothing but the database, so that ``reconcile`` can run it."""
+
+    migrate: MigratePage
