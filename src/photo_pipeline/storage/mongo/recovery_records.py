@@ -54,6 +54,11 @@ class MongoRecoverySources:
         update = {"$max": {"taken_down_at": at}}
         await update_one(self._database["photos"], {"_id": photo_id}, update)
 
+    async def note_publication(self, photo_id: str, at: datetime) -> None:
+        """Give a photo its recorded time of publication, in place of one that was guessed."""
+        update = {"$set": {"published_at": at}}
+        await update_one(self._database["photos"], {"_id": photo_id}, update)
+
     async def note_recovery(self) -> None:
         """Mark every photo as recovered, after the database was replaced by a backup.
 
