@@ -23,8 +23,8 @@ _TrashTerms = Annotated[
         name="TERMS",
         allow_leading_hyphen=True,
         help="Photos to select, such as `--id ID`, `--deleted-by-job 12` or "
-        "`--deleted-from 2026-12-24T14:00Z`. The other terms are `--deleted-to`, `--owner`, "
-        "`--batch`, `--preset`, `--from`, `--to` and `--sha256`. Default: the whole trash.",
+        "`--deleted-from 2026-12-24T14:00Z`. Deleted photos also have `--owner` or `--batch`, "
+        "but no texts, folder or labels. Default: the whole trash.",
     ),
 ]
 _Id = Annotated[str, Parameter(help="Id of the job; `photo-pipeline jobs` prints it.")]

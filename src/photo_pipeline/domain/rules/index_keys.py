@@ -1,4 +1,4 @@
-"""The keys by which photos are found: words of their texts, and exact values.
+"""The table of search terms, and the keys by which photos are found: words and exact values.
 
 A status document has one list of keys for each of the SOURCES. So an update of one text replaces
 only that list, without reading the other texts.
@@ -8,8 +8,11 @@ CPU time per upload.
 """
 
 import unicodedata
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+from enum import Flag, auto
 from hashlib import sha256
+from itertools import accumulate
 from typing import Any, Final
 
 from photo_pipeline.domain.presets.stored import renditions_to_blur
@@ -18,32 +21,26 @@ from photo_pipeline.domain.values.search.words import index_words
 from photo_pipeline.domain.values.texts.fields import RATING, SEARCHED_DETAILS, SEPARATOR
 from photo_pipeline.runtime.text.direction import LTR_MARK, MARKED_NUMBER
 
+PRESET: Final = "preset"
 SOURCES: Final = (
-    *("filename", "folder", "preset", "headline", "caption", "keywords"),
+    *("filename", "folder", PRESET, "headline", "caption", "keywords"),
     *("alt_text", "metadata", "found", "batch"),
     *("title", "creator", "details", RATING, "edit"),
 )
 """Fields of a status document. Stored documents rely on their order: only append."""
-
-PRESET: Final = "preset"
-WORD_SOURCES: Final = frozenset(SOURCES) - {PRESET, "batch", RATING, "edit"}
+WORD_SOURCES: Final = frozenset(
+    {"filename", "folder", "headline", "caption", "keywords", "alt_text"}
+    | {"metadata", "found", "title", "creator", "details"}
+)
+"""``q`` searches the words of these sources."""
 UNCHANGED_SOURCES: Final = frozenset({PRESET, "batch"})
 """The keys of these sources are the same in every KEYS_VERSION."""
-_SOURCE_BY_PREFIX: Final = {
-    "/": "folder",
-    "@": "batch",
-    "#": PRESET,
-    "=": "metadata",
-    "%": "creator",
-    "&": "filename",
-    "+": "keywords",
-    "*": RATING,
-}
 
-KEYS_VERSION: Final = "!96"
-"""The first key of each source that has keys. Decrement it whenever the keys of a photo change.
-
-It sorts before all other keys, so a list that begins with a greater key is outdated."""
+_KEYS_REVISION: Final = 4
+"""Raise this whenever the keys of a photo change. ``reconcile`` then renews the stored keys."""
+KEYS_VERSION: Final = f"!{100 - _KEYS_REVISION}"
+"""The first key of each source that has keys. It sorts before every word and every earlier version,
+so a list that begins with a greater key is outdated."""
 
 HIDDEN_NAME: Final = "?"
 """The key of covered and blurred photos, whose file names guests do not see."""
@@ -54,6 +51,131 @@ MAX_KEYWORD_KEYS: Final = 2000
 """Every keyword must be found, and a photo may have hundreds."""
 _WITH_KEYWORDS: Final = ("keywords", "details")  # the details have the keyword paths
 MAX_KEY_LENGTH: Final = 64  # characters
+
+
+@dataclass(frozen=True, slots=True)
+class ExactKey:
+    """Makes the keys of a term that compares whole values, for a query and for a stored photo."""
+
+    source: str
+    prefix: str  # one sign, which no other key begins with
+    spelling: Callable[[Any], str] = str  # values with the same spelling are equal
+    values: Callable[[Any], Iterable[Any]] = lambda stored: [stored]  # those in the source
+
+    def __call__(self, value: Any) -> str:
+        key = self.prefix + self.spelling(value)
+        if len(key) <= MAX_KEY_LENGTH or self.source == PRESET:  # presets are listed by their keys
+            return key
+        digest = sha256(key.encode(errors="surrogatepass")).hexdigest()
+        return f"{self.prefix}\0{digest}"
+
+
+class Audience(Flag):
+    """Who may use a term in the view for visitors. It reveals a field by what it finds."""
+
+    NOBODY = 0
+    VISITORS = auto()  # keys and owners' tokens
+    SHARES = auto()  # the token of a share for visitors
+    GUESTS = auto()  # the token of a share for guests
+    ALL = VISITORS | SHARES | GUESTS
+
+
+@dataclass(frozen=True, slots=True)
+class SearchTerm:
+    """A row of TERMS. By default, the term is private, and an erasure removes it from jobs."""
+
+    key: ExactKey | None = None  # without one, ``selection_of`` must apply the term
+    audience: Audience = Audience.NOBODY
+    harmless: bool = False  # its value is never personal data of a photo or its owner
+    trash: bool = False  # deleted photos keep the value
+    at_upload: bool = False  # a download link need not wait for runs that may change the value
+
+
+def _caseless(text: str) -> str:
+    """Ignore case but not accents, so that jobs do not confuse names."""
+    return unicodedata.normalize("NFC", text.casefold())
+
+
+def _caseless_line(text: str) -> str:
+    return _caseless(" ".join(text.split()))
+
+
+def with_parents(folder: str) -> Iterator[str]:
+    return accumulate(folder.split("/"), "{}/{}".format)  # a, a/b, a/b/c
+
+
+def _preset_names(preset: Mapping[str, Any]) -> list[str]:
+    name = preset["name"]
+    return [name, f"{name}:{preset['version']}"] if preset.get("version") else [name]
+
+
+def _creator_names(creator: str) -> list[str]:
+    names = [creator, *creator.split(SEPARATOR)]
+    # A query may lack the invisible mark before a phone number.
+    return names + [name.replace(LTR_MARK, "") for name in names if MARKED_NUMBER.search(name)]
+
+
+def _metadata_values(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, str]]:
+    """Yield the dotted names and the values in a photo's metadata, as a query spells them."""
+    name = ".".join(path)
+    match value:
+        case Mapping():
+            for key, inner in value.items():
+                yield from _metadata_values(inner, (*path, key))
+        case list() | tuple():
+            for inner in value:
+                yield from _metadata_values(inner, path)
+        case bool():
+            yield name, str(value).lower()
+        case float() if value.is_integer():
+            yield name, str(int(value))
+        case None:
+            yield name, "null"
+        case _:
+            yield name, str(value)
+
+
+folder_key: Final = ExactKey("folder", "/", fold, with_parents)
+batch_key: Final = ExactKey("batch", "@")
+creator_key: Final = ExactKey("creator", "%", _caseless_line, _creator_names)
+filename_key: Final = ExactKey("filename", "&", _caseless, lambda name: [name] if name else [])
+_PRESET_KEY: Final = ExactKey(PRESET, "#", values=_preset_names)
+_METADATA_KEY: Final = ExactKey("metadata", "=", "\0".join, _metadata_values)
+
+TERMS: Final[Mapping[str, SearchTerm]] = {
+    "preset": SearchTerm(_PRESET_KEY, harmless=True, trash=True),
+    "folder": SearchTerm(folder_key),
+    "creator": SearchTerm(creator_key, Audience.ALL),
+    "keyword": SearchTerm(ExactKey("keywords", "+", _caseless_line, list), Audience.ALL),
+    "filename": SearchTerm(filename_key, Audience.GUESTS, at_upload=True),
+    "rating": SearchTerm(ExactKey(RATING, "*"), harmless=True),
+    "batch": SearchTerm(batch_key, trash=True, at_upload=True),
+    "metadata": SearchTerm(_METADATA_KEY),
+    "q": SearchTerm(audience=Audience.ALL),
+    "owner": SearchTerm(audience=Audience.ALL, trash=True),
+    "sha256": SearchTerm(trash=True),
+    "id": SearchTerm(audience=Audience.ALL, harmless=True, trash=True, at_upload=True),
+    "status": SearchTerm(audience=Audience.ALL, harmless=True, trash=True, at_upload=True),
+    **dict.fromkeys(  # visitors know the time of the upload from the id
+        ("from", "to"), SearchTerm(audience=Audience.ALL, harmless=True, trash=True)
+    ),
+    **dict.fromkeys(
+        ("label", "match", "alt_text", "taken_from", "taken_to", "public"),
+        SearchTerm(audience=Audience.ALL, harmless=True),
+    ),
+    **dict.fromkeys(
+        ("deleted_by_job", "deleted_from", "deleted_to", "restorable"),
+        SearchTerm(harmless=True, trash=True),
+    ),
+    **dict.fromkeys(
+        ("outdated", "stage", "error", "fingerprint", "faces", "color", "source", "hidden_by_job"),
+        SearchTerm(harmless=True),
+    ),
+}
+"""One row for each parameter of ``PhotoTerms``, which parses and describes it."""
+
+EXACT_KEYS: Final = {name: term.key for name, term in TERMS.items() if term.key}
+_SOURCE_BY_PREFIX: Final = {key.prefix: key.source for key in EXACT_KEYS.values()}
 
 
 def keys_of(document: Mapping[str, Any], *, unlimited: bool = False) -> list[list[str]]:
@@ -79,29 +201,9 @@ def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str
 
 
 def _exact_keys(source: str, value: Any) -> Iterator[str]:
-    match source:
-        case "filename" if value:  # an erased photo has no name
-            yield filename_key(value)
-        case "folder":
-            yield from _folder_keys(value)
-        case "batch":
-            yield batch_key(value)
-        case "preset":
-            yield preset_key(value["name"])
-            yield preset_key(value["name"], value.get("version", ""))
-        case "metadata":
-            yield from (metadata_key(name, each) for name, each in _values(value))
-        case "keywords":
-            yield from map(keyword_key, value)
-        case "creator":  # may be a list of names; each name also gets a key
-            names = [value, *value.split(SEPARATOR)]
-            # A query may lack the invisible mark before a phone number.
-            names += [name.replace(LTR_MARK, "") for name in names if MARKED_NUMBER.search(name)]
-            yield from map(creator_key, names)
-        case "rating":
-            yield rating_key(value)
-        case _:
-            pass
+    for key in EXACT_KEYS.values():
+        if key.source == source:
+            yield from map(key, key.values(value))
 
 
 def _hides_name(source: str, value: Any) -> bool:
@@ -113,7 +215,7 @@ def _hides_name(source: str, value: Any) -> bool:
 def _searched_text(source: str, value: Any) -> str:
     match source:
         case "metadata":
-            return " ".join(each for _, each in _values(value))
+            return " ".join(each for _, each in _metadata_values(value))
         case "found":  # the results of detection
             return " ".join(value.get("tags", ()))
         case "keywords":
@@ -128,16 +230,6 @@ def source_of(key: str) -> str:
     return _SOURCE_BY_PREFIX[key[0]]
 
 
-def folder_key(folder: str) -> str:
-    """Return the key that photos in *folder* and below have, whatever its case and accents."""
-    return _short(f"/{fold(folder)}")
-
-
-def _folder_keys(folder: str) -> Iterator[str]:
-    names = folder.split("/")
-    return (folder_key("/".join(names[:n])) for n in range(1, len(names) + 1))
-
-
 def picture_key(word: str) -> str:
     """Return the key of a word that was read in the picture.
 
@@ -147,63 +239,10 @@ def picture_key(word: str) -> str:
     return f"~{word}"
 
 
-def batch_key(batch: str) -> str:
-    return _short(f"@{batch}")
-
-
-def creator_key(name: str) -> str:
-    return _caseless_key("%", " ".join(name.split()))
-
-
-def filename_key(filename: str) -> str:
-    return _caseless_key("&", filename)
-
-
-def keyword_key(keyword: str) -> str:
-    return _caseless_key("+", " ".join(keyword.split()))
-
-
-def _caseless_key(prefix: str, text: str) -> str:
-    """Return an exact key. Accents count, unlike case, so that jobs do not confuse names."""
-    return _short(prefix + unicodedata.normalize("NFC", text.casefold()))
-
-
-def rating_key(rating: int) -> str:
-    return f"*{rating}"
-
-
 def preset_key(name: str, version: str = "") -> str:
-    return f"#{name}:{version}" if version else f"#{name}"
+    return _PRESET_KEY(f"{name}:{version}" if version else name)
 
 
 def metadata_key(name: str, value: str) -> str:
     """Return the key of photos whose metadata have this *value*; dots separate nested names."""
-    return _short(f"={name}\0{value}")
-
-
-def _short(key: str) -> str:
-    """Replace a long *key* by its hash, but keep the first character, which names its source."""
-    if len(key) <= MAX_KEY_LENGTH:
-        return key
-    digest = sha256(key.encode(errors="surrogatepass")).hexdigest()
-    return f"{key[0]}\0{digest}"
-
-
-def _values(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, str]]:
-    """Yield the dotted names and the values in a photo's metadata, as a query spells them."""
-    name = ".".join(path)
-    match value:
-        case Mapping():
-            for key, inner in value.items():
-                yield from _values(inner, (*path, key))
-        case list() | tuple():
-            for inner in value:
-                yield from _values(inner, path)
-        case bool():
-            yield name, str(value).lower()
-        case float() if value.is_integer():
-            yield name, str(int(value))
-        case None:
-            yield name, "null"
-        case _:
-            yield name, str(value)
+    return _METADATA_KEY((name, value))

@@ -11,9 +11,10 @@ from urllib.parse import parse_qsl
 
 import pytest
 
-from photo_pipeline.api.services.search.photo_query import PhotoTerms
+from photo_pipeline.api.services.search.photo_query import PhotoTerms, term_name
 from photo_pipeline.domain.photo import CLOSED, Photo, PhotoError, Position, first_id, utc_now
 from photo_pipeline.domain.presets.preset import Preset, make_presets
+from photo_pipeline.domain.rules import index_keys
 from photo_pipeline.domain.rules.removal.erasure import erased_terms
 from photo_pipeline.domain.rules.removal.trash import new_trash, photo_trashed
 from photo_pipeline.domain.values.claims import Claim, JobRef, only
@@ -156,6 +157,16 @@ def test_every_term_has_a_row() -> None:
         "Add a row for the term, with a photo that it selects and one that it must not select. "
         "Decide whether its value is personal data, and whether it works in the trash."
     )
+    assert set(map(term_name, PhotoTerms.model_fields)) == index_keys.TERMS.keys()
+
+
+def test_each_exact_term_has_a_prefix_of_its_own_and_a_source() -> None:
+    keys = index_keys.EXACT_KEYS.values()
+    prefixes = [key.prefix for key in keys] + [index_keys.picture_key(""), index_keys.HIDDEN_NAME]
+
+    assert len(set(prefixes)) == len(prefixes)
+    assert all(each > index_keys.KEYS_VERSION and not each.isalnum() for each in prefixes)
+    assert {key.source for key in keys} <= set(index_keys.SOURCES)
 
 
 @pytest.mark.mongodb
@@ -175,7 +186,7 @@ async def test_term_selects_only_its_photo(client: Client, world: World, name: s
 
     assert await selected(client, world, "delete", term.in_job) == [match.id]
     expected = [match.id] if term.for_trash else None
-    assert await selected(client, world, "empty_trash", term.in_job) == expected, "see _TRASH_TERMS"
+    assert await selected(client, world, "empty_trash", term.in_job) == expected, "see `trash`"
 
 
 @pytest.mark.mongodb
@@ -212,4 +223,4 @@ async def test_deletion_spares_similar_folders_in_the_trash(client: Client, worl
 def test_erasure_removes_exactly_the_personal_terms() -> None:
     for name, term in (TERMS | DELETION_TERMS).items():
         is_erased = erased_terms(term.in_job) != term.in_job
-        assert is_erased == term.is_personal, f"{name}: see _HARMLESS_TERMS"
+        assert is_erased == term.is_personal, f"{name}: see `harmless` in its row"

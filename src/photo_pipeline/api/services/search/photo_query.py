@@ -11,7 +11,7 @@ from photo_pipeline.api.access.end_users.owner_scope import current_owner
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.languages import label_names
 from photo_pipeline.domain.photo import first_id, utc_now
-from photo_pipeline.domain.rules import index_keys
+from photo_pipeline.domain.rules.index_keys import EXACT_KEYS
 from photo_pipeline.domain.values.owners import OwnerId
 from photo_pipeline.domain.values.search.label_rules import withheld_labels
 from photo_pipeline.domain.values.search.plurals import other_numbers
@@ -321,8 +321,13 @@ class PhotoTerms(BaseModel, extra="forbid"):
     )
 
     @property
+    def sent_terms(self) -> set[str]:
+        """The names of the terms that the query has, as the table of terms has them."""
+        return set(map(term_name, self.model_fields_set & PhotoTerms.model_fields.keys()))
+
+    @property
     def has_terms(self) -> bool:
-        return not self.model_fields_set.isdisjoint(PhotoTerms.model_fields)
+        return bool(self.sent_terms)
 
     @property
     def for_visitors(self) -> bool:
@@ -355,6 +360,10 @@ class PhotoTerms(BaseModel, extra="forbid"):
         whole_phrase = " ".join(words)
         names = (*self.label, whole_phrase, *words, *singulars_and_plurals)
         return withheld_labels(tag for name in names for tag in label_names().meant_by(name))
+
+
+def term_name(field: str) -> str:
+    return field.removesuffix("_")  # ``from`` is a keyword
 
 
 def ambiguous_words_field() -> Any:
@@ -434,19 +443,9 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
 
 def _keys(query: PhotoTerms, presets: Sequence[str]) -> Iterator[tuple[str, ...]]:
     """Yield one tuple of index keys per exact term; a photo must have a key from every tuple."""
-    if presets:
-        yield tuple(map(index_keys.preset_key, presets))
-    if query.folder:
-        yield tuple(map(index_keys.folder_key, query.folder))
-    if query.creator:
-        yield tuple(map(index_keys.creator_key, query.creator))
-    if query.keyword:
-        yield tuple(map(index_keys.keyword_key, query.keyword))
-    if query.filename:
-        yield tuple(map(index_keys.filename_key, query.filename))
-    if query.rating:
-        yield tuple(map(index_keys.rating_key, query.rating))
-    if query.batch:
-        yield tuple(map(index_keys.batch_key, query.batch))
-    for name, values in (query.metadata or {}).items():
-        yield tuple(index_keys.metadata_key(name, value) for value in values)
+    for name, key in EXACT_KEYS.items():
+        values = presets if name == "preset" else getattr(query, name)
+        if isinstance(values, Mapping):  # each name in ``metadata`` is a term of its own
+            yield from (tuple(key((path, each)) for each in values[path]) for path in values)
+        elif values:
+            yield tuple(map(key, values))

@@ -7,22 +7,18 @@ from pydantic import BaseModel, Field
 
 from photo_pipeline.api.access.control import caller_of, sent_token
 from photo_pipeline.api.access.end_users.upload_urls import TOKEN
-from photo_pipeline.api.services.search.photo_query import PhotoTerms
+from photo_pipeline.api.services.search.photo_query import PhotoTerms, term_name
 from photo_pipeline.domain.photo import Photo
+from photo_pipeline.domain.rules.index_keys import TERMS, Audience
 from photo_pipeline.domain.values.names import GUEST, VISITOR
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import InvalidQueryError, UnknownPhotoError
 from photo_pipeline.runtime.http.validation import OneOf, parse_query
 
 VISITOR_TERMS: Final = frozenset(
-    {
-        *("q", "label", "match", "creator", "keyword", "alt_text", "taken_from", "taken_to"),
-        *("id", "from_", "to"),  # the id has the time of the upload
-        *("owner", "status", "public"),
-    }
+    name for name in PhotoTerms.model_fields if Audience.VISITORS in TERMS[term_name(name)].audience
 )
-"""The terms that a visitor may use. Any other would reveal a field, by what it finds."""
-GUEST_TERMS: Final = VISITOR_TERMS | {"filename"}
+"""The fields of ``PhotoTerms`` that a key for visitors may send."""
 
 
 class ViewQuery(BaseModel):
@@ -66,12 +62,13 @@ def read_search[Search: ViewedTerms](request: web.Request, model: type[Search]) 
     caller = caller_of(request)
     if not (query.for_visitors or caller.is_visitor):
         return query
-    terms = query.model_fields_set & PhotoTerms.model_fields.keys()
-    is_guest = caller.share is not None and caller.share.for_guests
-    if refused := sorted(terms - (GUEST_TERMS if is_guest else VISITOR_TERMS)):
-        audience = "a share's token" if caller.share else f"view={VISITOR}"
-        raise InvalidQueryError(f"{refused[0]}: not with {audience}")
-    if is_guest:
+    audience = Audience.VISITORS
+    if caller.share:
+        audience = Audience.GUESTS if caller.share.for_guests else Audience.SHARES
+    if refused := [name for name in query.sent_terms if audience not in TERMS[name].audience]:
+        credential = "a share's token" if caller.share else f"view={VISITOR}"
+        raise InvalidQueryError(f"{min(refused)}: not with {credential}")
+    if audience is Audience.GUESTS:
         return query.model_copy(update={"view": GUEST})
     return query.model_copy(update={"view": VISITOR, "public": True})
 

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from photo_pipeline.domain.photo import Erasure, Photo, StageSlot, TimelineEntry
 from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.rules.index_keys import TERMS
 from photo_pipeline.domain.values.status import REVIEW_EVENTS, EventType
 from photo_pipeline.domain.values.trace_context import trace_of
 from photo_pipeline.runtime.text.user_input import find_word
@@ -23,12 +24,7 @@ NO_FILE: Final[Mapping[str, Any]] = {
 KEPT_FROM_OWNERS: Final = REVIEW_EVENTS | {EventType.PHOTO_DELETED, EventType.PHOTO_RESTORED}
 """The timeline entries that an owner cannot erase. They have nothing that the owner supplied."""
 
-_HARMLESS_TERMS: Final = (
-    *("id", "ids", "copies_of", "deleted_by_job", "hidden_by_job"),
-    *("from", "to", "deleted_from", "deleted_to", "taken_from", "taken_to"),
-    *("preset", "outdated", "status", "stage", "error", "fingerprint", "public", "restorable"),
-    *("label", "faces", "color", "match", "source", "alt_text", "rating"),
-)
+_HARMLESS_TERMS: Final = ("ids", "copies_of", *(name for name in TERMS if TERMS[name].harmless))
 """The value of every other term of a job may be personal data of a photo or its owner."""
 
 
