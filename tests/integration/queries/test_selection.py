@@ -10,7 +10,7 @@ from typing import Any, cast
 import pytest
 
 from photo_pipeline.api.services import Services
-from photo_pipeline.api.services.search.photo_choice import choose_ids, choose_photos
+from photo_pipeline.api.services.search.photo_choice import PhotoChoice, choose_ids, choose_photos
 from photo_pipeline.domain.photo import RESIZE, Photo
 from photo_pipeline.domain.presets.preset import Preset, make_presets
 from photo_pipeline.domain.rules.index_keys import KEYS_VERSION, SOURCES, folder_key, metadata_key
@@ -76,8 +76,11 @@ class Library:
         return photo
 
     async def to_delete(self, terms: Any) -> list[str]:
-        _, ids = choose_photos(terms, self.services, deleting=True)
+        ids = choose_photos(PhotoChoice.parse(terms, self.services), self.services, deleting=True)
         return [photo_id async for some in ids for photo_id in some]
+
+    async def to_download(self, terms: Any) -> list[str]:
+        return await choose_ids(PhotoChoice.parse(terms, self.services), self.services)
 
     async def index_as_before(self, *sources: str) -> None:
         """Store keys as an earlier release did: at most 200, without any marks or a version."""
@@ -175,7 +178,7 @@ async def test_useless_exclusion_is_refused(library: Library, terms: Any) -> Non
     with pytest.raises(InvalidRequestError, match="photos: q: "):
         await library.to_delete(terms)
     with pytest.raises(InvalidRequestError, match="photos: q: "):
-        await choose_ids(terms, library.services)
+        await library.to_download(terms)
 
 
 @pytest.mark.parametrize(
@@ -196,7 +199,7 @@ async def test_dash_in_a_name_finds_the_photo_but_deletes_only_if_unambiguous(
 ) -> None:
     named = await library.add("Party -1.jpg", caption="Pond -frozen at -5°C")
     await library.add("Party -2.jpg", caption="Pond in summer")
-    assert await choose_ids({"q": words}, library.services) == [named.id]
+    assert await library.to_download({"q": words}) == [named.id]
     if is_ambiguous:
         with pytest.raises(InvalidRequestError, match=r"photos: q: .* is ambiguous"):
             await library.to_delete({"q": words})
@@ -214,7 +217,7 @@ async def test_job_selects_its_photos_before_indexes_exist(database: Database) -
 
 async def test_other_spelling_finds_a_folder_but_deletes_nothing(library: Library) -> None:
     photo = await library.add("a.jpg", folder="Été/scans")
-    assert await choose_ids({"folder": "ete"}, library.services) == [photo.id]
+    assert await library.to_download({"folder": "ete"}) == [photo.id]
     with pytest.raises(InvalidRequestError, match=r"no photo is in 'ete'; did you mean 'Été'\?"):
         await library.to_delete({"folder": "ete"})
 
@@ -252,7 +255,7 @@ async def test_many_folders_need_few_queries(library: Library) -> None:
     photos = [await library.add(name, folder=name) for name in ("album 1/scans", "Album 299")]
     await library.database.command("profile", 2)
     try:
-        ids = await choose_ids({"folder": folders}, library.services)
+        ids = await library.to_download({"folder": folders})
     finally:
         await library.database.command("profile", 0)
     assert sorted(ids) == [photo.id for photo in photos]

@@ -7,7 +7,11 @@ from typing import cast
 import pytest
 
 from photo_pipeline.api.services import Services
-from photo_pipeline.api.services.search.photo_choice import choose_photos, choose_with_trash
+from photo_pipeline.api.services.search.photo_choice import (
+    PhotoChoice,
+    choose_photos,
+    choose_with_trash,
+)
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.preset import make_presets
 from photo_pipeline.domain.rules.preset_plans import Plans
@@ -42,9 +46,9 @@ async def test_deletion_ignores_detail_tags(database: Database) -> None:
 
     async def check_library() -> None:
         for terms, expected in DELETED:
-            _, selected = choose_photos(terms, services, deleting=True)
+            selected = choose_photos(PhotoChoice.parse(terms, services), services, deleting=True)
             assert await names(selected) == expected, terms
-        _, selected = choose_photos({"q": "window"}, services)
+        selected = choose_photos(PhotoChoice.parse({"q": "window"}, services), services)
         assert len(await names(selected)) == len(names_by_id)
 
     await check_library()
@@ -54,8 +58,9 @@ async def test_deletion_ignores_detail_tags(database: Database) -> None:
     for photo_id in names_by_id:
         await mark_deleted(photos, photo_id, trash=new_trash(3600))
     for terms, expected in DELETED:
-        *_, selected = await choose_with_trash(terms, services, deleting=True, since=utc_now())
+        choice = PhotoChoice.parse(terms, services)
+        _, selected = await choose_with_trash(choice, services, deleting=True, since=utc_now())
         assert await names(selected) == expected, terms
-    terms = {"label": "window"}
-    *_, selected = await choose_with_trash(terms, services, deleting=False, since=utc_now())
+    choice = PhotoChoice.parse({"label": "window"}, services)
+    _, selected = await choose_with_trash(choice, services, deleting=False, since=utc_now())
     assert len(await names(selected)) == len(names_by_id)

@@ -19,18 +19,15 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.http import paging
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.job_document import JobDocument
-from photo_pipeline.api.services.job_photos import photos_of_job
+from photo_pipeline.api.services.job_photos import photos_of_job, with_standard_names
 from photo_pipeline.api.services.job_warnings import reprocessing_warnings
 from photo_pipeline.api.services.search.photo_choice import (
     MAX_IDS,
     SELECTION_BYTES,
     Confirmation,
-    ambiguous_words,
+    PhotoChoice,
     hash_of_terms,
-    job_in,
     refuse_ambiguous_words,
-    selected_presets,
-    term_names,
 )
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.presets.preset import Preset
@@ -139,34 +136,35 @@ async def create_job(request: web.Request) -> web.Response:
     action = JobAction(body.action)
     is_paused = body.state == JobState.PAUSED
     plan, from_stage = _plan_and_first_stage(body, services.plans)
+    choice = PhotoChoice.parse(body.photos, services)
     if not is_paused:
-        names = term_names(body.photos, services)
+        names = set(choice.values)
         _refuse_broad_undo(action, names)
         _refuse_broad_preset_change(body.to, names)
     is_exempt = may_select_all(action, body.to)
     confirmation = Confirmation(is_given=is_paused or is_exempt, remedy=_HOW_TO_CONFIRM)
-    photos = await photos_of_job(action, body.photos, confirmation, services, now)
-    words = ambiguous_words(body.photos, services)
+    photos = await photos_of_job(action, choice, confirmation, services, now)
+    words = choice.query.ambiguous_words()
     if body.action in _REFUSE_AMBIGUOUS_WORDS:
         refuse_ambiguous_words(words, f"a job that {body.action}s")
     warnings: list[str] = []
     if action is JobAction.REPROCESS:
-        presets = selected_presets(body.photos, services)
+        presets = choice.query.preset or None
         warnings = await reprocessing_warnings(services, to=body.to, selected_presets=presets)
     terms_hash = None
     if action in _REPEATABLE:
-        terms_hash = await hash_of_terms(body.photos, services, by=caller_of(request).name)
+        terms_hash = await hash_of_terms(choice, services, by=caller_of(request).name)
     job = StoredJob(
         id=0,  # the store assigns the id
         action=action,
-        photos=photos.shown_terms,
+        photos=with_standard_names(choice.terms),
         terms_hash=terms_hash,
         ambiguous_words=tuple(words),
         to=plan.to.preset.name if plan.to else None,
         from_stage=from_stage,
         trash_s=services.settings.store.trash_s if action is JobAction.DELETE else 0,
-        deleted_by_job=job_in(body.photos, "deleted_by_job", services),
-        hidden_by_job=job_in(body.photos, "hidden_by_job", services),
+        deleted_by_job=choice.selection.deleted_by_job,
+        hidden_by_job=choice.selection.hidden_by_job,
         undone_claim=photos.undone_claim,
         state=JobState(body.state),
         total=0,

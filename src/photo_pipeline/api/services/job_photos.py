@@ -8,12 +8,12 @@ from typing import Any, Final
 from photo_pipeline.api.services import Services
 from photo_pipeline.api.services.search.photo_choice import (
     Confirmation,
+    PhotoChoice,
     Terms,
     choose_photos,
     choose_trashed,
     choose_with_trash,
     refuse_negations,
-    sole_job_in,
 )
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
 from photo_pipeline.domain.rules.runs.confirmation import UNDO_TERMS
@@ -35,30 +35,32 @@ _TERM_NAMES: Final = tuple(
 class JobPhotos:
     """The photos of a job. Read ``trashed_ids`` after ``ids``."""
 
-    shown_terms: Terms
     ids: AsyncIterator[Sequence[str]]
     trashed_ids: AsyncIterator[Sequence[str]] | None = None
     undone_claim: Claim | None = None  # see ``StoredJob``
 
 
 async def photos_of_job(
-    action: JobAction, terms: Terms, confirmation: Confirmation, services: Services, now: datetime
+    action: JobAction,
+    choice: PhotoChoice,
+    confirmation: Confirmation,
+    services: Services,
+    now: datetime,
 ) -> JobPhotos:
-    """Return the photos that *terms* select for *action*, or raise InvalidRequestError."""
-    refuse_negations(terms, services)
-    undone = await _job_to_undo(action, terms, services)
-    terms = _with_standard_names(terms)
+    """Return the photos that *choice* selects for *action*, or raise InvalidRequestError."""
+    refuse_negations(choice.query, services)
+    undone = await _job_to_undo(action, choice, services)
     if undone is None:
-        return await _matching_photos(action, terms, confirmation, services, now)
+        return await _matching_photos(action, choice, confirmation, services, now)
     if undone.finished_at is None or undone.needs_work:  # a stopped job ends its active photos
         # That job may change further photos until this job begins, so select all its photos.
-        photos = JobPhotos(terms, _listed_ids(undone, services.all_stores.jobs))
+        photos = JobPhotos(_listed_ids(undone, services.all_stores.jobs))
     else:
-        photos = await _matching_photos(action, terms, confirmation, services, now)
+        photos = await _matching_photos(action, choice, confirmation, services, now)
     return replace(photos, undone_claim=undone.claim)
 
 
-def _with_standard_names(terms: Terms) -> Terms:
+def with_standard_names(terms: Terms) -> Terms:
     """Return *terms* with the parser's names, such as ``keyword`` for ``key_word``."""
     renamed: dict[str, Any] = {}
     for sent_name, value in terms.items():
@@ -75,30 +77,33 @@ def _as_list(value: Any) -> list[Any]:
 
 
 async def _matching_photos(
-    action: JobAction, terms: Terms, confirmation: Confirmation, services: Services, now: datetime
+    action: JobAction,
+    choice: PhotoChoice,
+    confirmation: Confirmation,
+    services: Services,
+    now: datetime,
 ) -> JobPhotos:
     if action in _ONLY_IN_TRASH:
         restoring = action is JobAction.RESTORE
-        return JobPhotos(*choose_trashed(terms, services, confirmation, restoring=restoring))
+        return JobPhotos(choose_trashed(choice, services, confirmation, restoring=restoring))
     if action in _REACH_THE_TRASH:
         deleting = action is JobAction.DELETE
         publishing = action is JobAction.UNHIDE
         chosen = await choose_with_trash(
-            terms, services, confirmation, deleting=deleting, publishing=publishing, since=now
+            choice, services, confirmation, deleting=deleting, publishing=publishing, since=now
         )
         return JobPhotos(*chosen)
-    return JobPhotos(*choose_photos(terms, services, confirmation))
+    return JobPhotos(choose_photos(choice, services, confirmation))
 
 
-async def _job_to_undo(action: JobAction, terms: Terms, services: Services) -> StoredJob | None:
+async def _job_to_undo(
+    action: JobAction, choice: PhotoChoice, services: Services
+) -> StoredJob | None:
     """Return the job that a new job undoes for all its photos."""
-    if action not in UNDO_TERMS:
-        return None
-    job_id = sole_job_in(terms, UNDO_TERMS[action], services)
-    if job_id is None:
+    if choice.query.sent_terms != {UNDO_TERMS.get(action)}:
         return None
     try:
-        job = await services.all_stores.jobs.get(job_id)
+        job = await services.all_stores.jobs.get(int(choice.values[UNDO_TERMS[action]]))
     except UnknownJobError:  # it has expired, but its claims remain
         return None
     return job if job.action is OPPOSITES[action] else None

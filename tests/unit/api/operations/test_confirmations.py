@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.search.photo_choice import choose_ids
+from photo_pipeline.api.services.search.photo_choice import PhotoChoice, choose_ids
 from photo_pipeline.cli import jobs as commands
 from photo_pipeline.cli.remote import jobs
 from photo_pipeline.errors import InvalidRequestError, SettingsError
@@ -109,7 +109,7 @@ async def test_empty_preset_term_selects_no_photo(key, photo, empty):
 
 async def test_selection_refuses_all_photos_unless_its_caller_confirms(app) -> None:
     with pytest.raises(InvalidRequestError, match="without terms"):
-        await choose_ids({}, app[SERVICES])
+        await choose_ids(PhotoChoice.parse({}, app[SERVICES]), app[SERVICES])
 
 
 @pytest.mark.parametrize(("path", "accepted"), [("/photos/download", 200), ("/downloads", 201)])

@@ -29,12 +29,7 @@ from photo_pipeline.api.endpoints.pictures.zipping.readiness import (
 from photo_pipeline.api.endpoints.pictures.zipping.response import ZIP, send_chunks, zip_headers
 from photo_pipeline.api.http.ranges import ByteRange, not_modified, requested_part
 from photo_pipeline.api.services import SERVICES, Services
-from photo_pipeline.api.services.search.photo_choice import (
-    Terms,
-    lists_ids,
-    selected_filenames,
-    undecided_ids,
-)
+from photo_pipeline.api.services.search.photo_choice import PhotoChoice, undecided_ids
 from photo_pipeline.domain.rules.index_keys import filename_key
 from photo_pipeline.domain.rules.shares import Share
 from photo_pipeline.domain.values.owners import owner_hash
@@ -52,14 +47,14 @@ _CANNOT_RESUME: Final = (
 
 
 async def choose_members(
-    terms: Terms, found_ids: Sequence[str], share: Share, services: Services
+    choice: PhotoChoice, found_ids: Sequence[str], share: Share, services: Services
 ) -> list[str]:
     """Return those *found_ids* that *share* shows. Raise an error if a wanted photo has no file.
 
-    A photo that was taken down is not wanted, unless the *terms* list its id or its file name.
+    A photo that was taken down is not wanted, unless *choice* lists its id or its file name.
     """
-    photo_ids = list(dict.fromkeys((*found_ids, *await undecided_ids(terms, services, share))))
-    missing_picks = {filename_key(name): name for name in selected_filenames(terms, services)}
+    photo_ids = list(dict.fromkeys((*found_ids, *await undecided_ids(choice, services, share))))
+    missing_picks = {filename_key(name): name for name in choice.query.filename}
     found = frozenset(found_ids)
     chosen = []
     unready = []
@@ -70,7 +65,7 @@ async def choose_members(
             member_of(photo_id, photo, share)  # raises if it has no file
             chosen.append(photo_id)
             missing_picks.pop(filename_key(photo.filename), None)
-        elif lists_ids(terms):
+        elif choice.ids is not None:
             raise errors.UnknownPhotoError(f"the share has no photo {photo_id}")
     refuse_unready(unready)
     if missing_picks:

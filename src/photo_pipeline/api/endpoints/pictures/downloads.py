@@ -41,9 +41,8 @@ from photo_pipeline.api.services.search.photo_choice import (
     MAX_IDS,
     SELECTION_BYTES,
     Confirmation,
-    ambiguous_words,
+    PhotoChoice,
     choose_ids,
-    selects_only_public,
 )
 from photo_pipeline.api.services.search.photo_query import ambiguous_words_field
 from photo_pipeline.api.services.search.visitor_search import require_public
@@ -119,27 +118,27 @@ class DownloadDocument(BaseModel):
 async def download_photos(request: web.Request) -> web.StreamResponse:
     """Download many photos as a ZIP file."""
     body = await read_body(request, DownloadBody, limit=SELECTION_BYTES)
-    words = ambiguous_words(body.photos, request.app[SERVICES])
-    zip_file = await _checked_zip(request, body, words)
-    return await _send(request, zip_file, words)
+    choice = PhotoChoice.parse(body.photos, request.app[SERVICES])
+    zip_file = await _checked_zip(request, body, choice)
+    return await _send(request, zip_file, choice.query.ambiguous_words())
 
 
 @Endpoint("POST /downloads", for_owners(READ), PHOTOS)
 async def prepare_download(request: web.Request) -> web.Response:
     """Prepare a download for a browser, or make a download link."""
     body = await read_body(request, PreparedDownloadBody, limit=SELECTION_BYTES)
-    words = ambiguous_words(body.photos, request.app[SERVICES])
+    choice = PhotoChoice.parse(body.photos, request.app[SERVICES])
     if body.share is None:
-        document = await _prepare(request, body, words)
+        document = await _prepare(request, body, choice)
     else:
-        document = await _prepare_link(request, body.share, body, words)
+        document = await _prepare_link(request, body.share, body, choice)
     return json_response(document, status=201, headers={hdrs.LOCATION: document.url})
 
 
 async def _prepare(
-    request: web.Request, body: PreparedDownloadBody, words: list[str]
+    request: web.Request, body: PreparedDownloadBody, choice: PhotoChoice
 ) -> DownloadDocument:
-    zip_file = await _checked_zip(request, body, words)
+    zip_file = await _checked_zip(request, body, choice)
     is_on_demand = Size.parse(body.picture) is not None  # counting would make every picture
     missing = None if is_on_demand else await zip_file.count_missing()
     token, _ = make_token()
@@ -148,7 +147,7 @@ async def _prepare(
         photos=tuple(zip_file.photo_ids),
         picture=body.picture,
         expires_at=utc_now() + LIFETIME,
-        only_public=selects_only_public(body.photos, request.app[SERVICES]),
+        only_public=bool(choice.query.public),
         filename=body.filename,
     )
     await request.app[SERVICES].stores.downloads.add(download)
@@ -157,12 +156,12 @@ async def _prepare(
         photos=len(download.photos),
         missing=missing,
         expires_at=download.expires_at,
-        ambiguous_words=words,
+        ambiguous_words=choice.query.ambiguous_words(),
     )
 
 
 async def _prepare_link(
-    request: web.Request, share_id: str, body: PreparedDownloadBody, words: list[str]
+    request: web.Request, share_id: str, body: PreparedDownloadBody, choice: PhotoChoice
 ) -> DownloadDocument:
     if caller_of(request).end_user:
         raise errors.MissingScopeError("a download link needs a key, not a token")
@@ -172,12 +171,12 @@ async def _prepare_link(
     if share is None:
         raise errors.UnknownShareError
     confirmation = Confirmation(is_given=body.all, remedy=_CONFIRM, scope="the whole share")
-    photo_ids = await _chosen_ids(request, body, words, confirmation, share)
+    photo_ids = await _chosen_ids(request, choice, confirmation, share)
     return DownloadDocument(
         url=await create_link(request, share, photo_ids, body.filename),
         photos=len(photo_ids),
         expires_at=share.expires_at,
-        ambiguous_words=words,
+        ambiguous_words=choice.query.ambiguous_words(),
     )
 
 
@@ -194,14 +193,14 @@ async def fetch_download(request: web.Request) -> web.StreamResponse:
     return await _send(request, zip_file, filename=download.filename)
 
 
-async def _checked_zip(request: web.Request, body: DownloadBody, ambiguous: Sequence[str]) -> Zip:
+async def _checked_zip(request: web.Request, body: DownloadBody, choice: PhotoChoice) -> Zip:
     """Return the requested ZIP. Raise an error if a photo is not ready, or none has the picture."""
-    photo_ids = await _chosen_ids(request, body, ambiguous, _confirmation(request, body))
+    photo_ids = await _chosen_ids(request, choice, _confirmation(request, body))
     # An end user cannot end a review, and must still get all other photos.
     awaited = {Obstacle.RUN} if caller_of(request).end_user else {Obstacle.RUN, Obstacle.REVIEW}
     obstacles = _obstacles(request, photo_ids, body.picture)
     refuse_unready([each.describe(photo) async for photo, each in obstacles if each in awaited])
-    only_public = selects_only_public(body.photos, request.app[SERVICES])
+    only_public = bool(choice.query.public)
     zip_file = _zip(request, photo_ids, body.picture, only_public=only_public)
     await zip_file.check()
     return zip_file
@@ -209,16 +208,16 @@ async def _checked_zip(request: web.Request, body: DownloadBody, ambiguous: Sequ
 
 async def _chosen_ids(
     request: web.Request,
-    body: DownloadBody,
-    ambiguous: Sequence[str],
+    choice: PhotoChoice,
     confirmation: Confirmation,
     share: Share | None = None,
 ) -> list[str]:
     services = request.app[SERVICES]
-    photo_ids = await choose_ids(body.photos, services, confirmation, share=share)
+    photo_ids = await choose_ids(choice, services, confirmation, share=share)
     if share:
-        photo_ids = await choose_members(body.photos, photo_ids, share, services)
+        photo_ids = await choose_members(choice, photo_ids, share, services)
     if not photo_ids:
+        ambiguous = choice.query.ambiguous_words()
         notice = f"; {ambiguous[0]!r} was searched for, not excluded" if ambiguous else ""
         raise errors.UnknownPhotoError(f"no photo matches{notice}")
     return photo_ids
