@@ -114,9 +114,8 @@ API_DOCS[create_token] = EndpointDoc(
     "token's owner and preset. Other owners' photos return `404`, and administrative endpoints "
     "return `403`. The caller needs the requested scopes itself; `operate` includes `edit`. The "
     "limits of the caller's key also apply to the token.\n\n"
-    "Uploads also get the `creator`, `credit`, `copyright`, `usage_terms`, `batch`, `metadata` and "
-    "`private` that you set here. Other values for these fields are ignored, in uploads and in "
-    "edits.\n\n"
+    "Uploads also get the texts, `batch`, `metadata` and `private` that you set here. Other values "
+    "for these fields are ignored, in uploads and in edits.\n\n"
     "The token of a banned owner can only read. A public upload gets `403` if it names another "
     "preset than the token's.",
     body=json_body(

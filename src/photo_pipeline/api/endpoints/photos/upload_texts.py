@@ -55,10 +55,14 @@ class UploadTexts(BaseModel, frozen=True, extra="forbid"):
         default=None, description="A list, or words between `;`."
     )
     creator: str | None = Field(default=None, description="The photographer.")
-    credit: str | None = Field(default=None, description="The credit line.")
+    credit: str | None = Field(default=None, description="The credit line, shown in `details`.")
     copyright: str | None = Field(default=None, description="The copyright notice.")
-    usage_terms: str | None = Field(default=None, description="How the photo may be used.")
-    taken_at: str | None = Field(default=None, description="Local time, such as `2019-07-14`.")
+    usage_terms: str | None = Field(
+        default=None, description="How the photo may be used, shown in `details`."
+    )
+    taken_at: str | None = Field(
+        default=None, description="Local time, such as `2019-07-14` or `2019-07-14T00:30:00+13:00`."
+    )
     sidecar: dict[str, Any] | None = Field(
         default=None, description="Replaces the whole earlier sidecar."
     )

@@ -45,13 +45,13 @@ _FIELDS: Final[Json] = {
     **{
         name: _text(f"{meaning} Overrides the embedded metadata. At most {MAX_FIELD} characters.")
         for name, meaning in {
-            "title": "The title of the photo.",
-            "headline": "Its headline.",
-            "caption": "Its caption.",
-            "creator": "Who made the photo.",
-            "credit": "Its credit line.",
-            "copyright": "Its copyright notice.",
-            "usage_terms": "How it may be used.",
+            "title": "A short name.",
+            "headline": "A summary in one line.",
+            "caption": "What the photo shows.",
+            "creator": "The photographer.",
+            "credit": "The credit line, shown in `details`.",
+            "copyright": "The copyright notice.",
+            "usage_terms": "How the photo may be used, shown in `details`.",
         }.items()
     },
     "keywords": _text(
