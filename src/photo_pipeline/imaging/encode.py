@@ -156,7 +156,7 @@ def _qualities() -> Mapping[tuple[int, ...], int]:
 
 
 Fields = Mapping[str, str]
-"""Metadata to write, by the names in ``FIELDS`` of ``domain/values/texts/groups.py``."""
+"""Metadata to write, by the names in ``FIELDS`` of ``domain/values/texts/fields.py``."""
 NO_FIELDS: Final[Fields] = MappingProxyType({})
 
 

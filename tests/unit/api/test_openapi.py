@@ -14,7 +14,7 @@ from photo_pipeline import __version__, errors
 from photo_pipeline.api.contract.openapi.document import openapi_document
 from photo_pipeline.api.contract.parts import EXAMPLES
 from photo_pipeline.api.endpoints import all_endpoints
-from photo_pipeline.domain.presets.metadata import SENT
+from photo_pipeline.domain.values.texts.fields import SENT
 
 PROBLEM_JSON = "application/problem+json"
 

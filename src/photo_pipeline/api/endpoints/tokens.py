@@ -17,12 +17,13 @@ from photo_pipeline.api.contract.parts import NO_STORE, OWNERS, json_body
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading import fixed_fields
-from photo_pipeline.api.uploading.fields import FIELD_BYTES
+from photo_pipeline.api.uploading.fields import FIELD_BYTES, with_text_fields
 from photo_pipeline.api.uploading.form import presets_in_query
 from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.owners import MAX_OWNER_BYTES, OwnerId
+from photo_pipeline.domain.values.texts.table import Trait
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import BODY_BYTES, OneOf, read_body
 from photo_pipeline.runtime.settings.field_types import Seconds
@@ -35,6 +36,7 @@ TOKEN_BODY_BYTES: Final = 6 * MAX_OWNER_BYTES + 8 * FIELD_BYTES + BODY_BYTES
 FIXED_FIELDS: Final = {*fixed_fields.FIXED_TEXTS, "batch", "metadata", "private"}
 
 
+@with_text_fields(Trait.FIXABLE, lambda _: fixed_fields.FixedText)
 class TokenBody(BaseModel, frozen=True, extra="forbid"):
     """For whom the token acts, what it may do, and for how long."""
 
@@ -48,10 +50,6 @@ class TokenBody(BaseModel, frozen=True, extra="forbid"):
         description="The preset of all its uploads. Defaults to the one preset to which the "
         "caller's key is limited, or else to `default`.",
     )
-    creator: fixed_fields.FixedText = None
-    credit: fixed_fields.FixedText = None
-    copyright: fixed_fields.FixedText = None
-    usage_terms: fixed_fields.FixedText = None
     batch: fixed_fields.FixedBatch | None = Field(
         default=None, description='The batch of all its uploads, or `""` for none.'
     )

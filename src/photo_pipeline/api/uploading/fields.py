@@ -4,14 +4,17 @@ import json
 import math
 import re
 import unicodedata
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from typing import Any, Final
+
+from pydantic import BaseModel, create_model
 
 from photo_pipeline.domain.values import owners
 from photo_pipeline.domain.values.pictures.edit import parse_point
 from photo_pipeline.domain.values.stage import KEYWORDS
 from photo_pipeline.domain.values.texts import capture_time
 from photo_pipeline.domain.values.texts.fields import TAKEN_AT
+from photo_pipeline.domain.values.texts.table import TEXTS, Text, Trait
 from photo_pipeline.domain.values.uploads import batch
 from photo_pipeline.domain.values.uploads.automatic_fields import AUTOMATIC_FIELDS
 from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
@@ -41,6 +44,16 @@ _VISIBILITY_NAME: Final = re.compile(
     r"(?:^|[.\[])(?:is[_-]?)?(public|hidden|visibility)[\[\]0-9]*$", re.IGNORECASE
 )
 """This matches ``isPublic`` and ``photo[hidden]``, but neither ``public_id`` nor ``_hidden``."""
+
+
+def with_text_fields[Model: BaseModel](
+    trait: Trait, annotate: Callable[[Text], Any]
+) -> Callable[[type[Model]], type[Model]]:
+    """Return a class decorator that adds an optional field for each text with *trait*."""
+    added: dict[str, Any] = {t.name: (annotate(t), None) for t in TEXTS if trait in t.traits}
+    return lambda model: create_model(
+        model.__name__, __base__=model, __doc__=model.__doc__, __module__=model.__module__, **added
+    )
 
 
 def parse_focal_point(value: str) -> tuple[float, float] | None:

@@ -10,14 +10,16 @@ from photo_pipeline.api.access.end_users.owner_scope import current_end_user
 from photo_pipeline.api.access.end_users.permissions import EndUser
 from photo_pipeline.api.uploading.fields import FIELD_BYTES, check_metadata
 from photo_pipeline.api.uploading.form import PRESET, Form
-from photo_pipeline.domain.presets.metadata import MAX_FIELD, SENT
+from photo_pipeline.domain.presets.metadata import MAX_FIELD
+from photo_pipeline.domain.values.texts.fields import SENT
+from photo_pipeline.domain.values.texts.table import Trait, names_with
 from photo_pipeline.domain.values.uploads.batch import parse_batch
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.imaging.metadata.items import one_line
 from photo_pipeline.runtime.http.validation import BODY_BYTES
 from photo_pipeline.runtime.text.user_input import find_word
 
-FIXED_TEXTS: Final = ("creator", "credit", "copyright", "usage_terms")
+FIXED_TEXTS: Final = names_with(Trait.FIXABLE)
 MAX_METADATA_BYTES: Final = FIELD_BYTES + BODY_BYTES
 
 _INTERNAL: Final = (

@@ -14,7 +14,8 @@ from photo_pipeline.domain.values.pictures.content_credentials import EXTENSION,
 from photo_pipeline.domain.values.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.values.receipt import Receipt
 from photo_pipeline.domain.values.stage import ORIGINAL, Stage
-from photo_pipeline.domain.values.texts.groups import FIELDS, with_implied
+from photo_pipeline.domain.values.texts.fields import FIELDS
+from photo_pipeline.domain.values.texts.groups import with_implied
 from photo_pipeline.errors import BlobUnavailableError, MissingBlobError, PhotoPipelineError
 from photo_pipeline.imaging.content_credentials.manifest import is_unchanged
 from photo_pipeline.imaging.metadata.manifests import find_manifests

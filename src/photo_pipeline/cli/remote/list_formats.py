@@ -7,23 +7,14 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, islice, zip_longest
 from typing import Any, Final, NamedTuple
 
-from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.domain.values.pictures.formats import FORMATS
+from photo_pipeline.domain.values.texts.fields import EDITABLE
 from photo_pipeline.runtime.text.user_input import clean, find_similar, find_word
 
 LOCATIONS: Final = ("url", "path", "file")
 """Columns with the URL or path of a photo."""
-FIELDS: Final = (
-    "preset",
-    "focal_point",
-    "metadata",
-    "alt_text",
-    *SENT,
-    "folder",
-    "owner",
-    "private",
-)
-"""Columns with fields of the upload form. SENT adds the title, the caption and other texts."""
+FIELDS: Final = ("preset", "focal_point", "metadata", *EDITABLE, "folder", "owner", "private")
+"""Columns with fields of the upload form."""
 METADATA: Final = "metadata."
 """The prefix of columns that each contain one metadata value."""
 NEEDS_HEADER: Final = f"a table needs a header with one of the columns {', '.join(LOCATIONS)}"

@@ -8,16 +8,14 @@ from photo_pipeline.cli.submit.journal import Journal
 from photo_pipeline.cli.submit.privacy import hide
 from photo_pipeline.cli.submit.sources.source import Source
 from photo_pipeline.client import Client, RefusedError
-from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.domain.values.pictures.edit import parse_point
-from photo_pipeline.domain.values.stage import ALT_TEXT
 from photo_pipeline.domain.values.status import EventType, PhotoStatus
+from photo_pipeline.domain.values.texts.fields import EDITABLE
 from photo_pipeline.domain.values.uploads.file_names import plain_folder
 from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.errors import MissingScopeError, PhotoDeletedError, UnknownPhotoError
 from photo_pipeline.runtime.text.user_input import find_word
 
-_TEXTS: Final = (ALT_TEXT, *SENT)
 _NOT_UPDATED: Final = "texts and metadata of earlier uploads are not updated"
 
 Notify = Callable[[str], None]
@@ -83,7 +81,7 @@ async def _merge_metadata(
     dry_run: bool,
 ) -> bool:
     """Merge the metadata of a list's row into the photo; return whether the photo changes."""
-    has_more_than_texts = source.filename or source.fields.keys() - {*_TEXTS}
+    has_more_than_texts = source.filename or source.fields.keys() - {*EDITABLE}
     if source.derived_folder or not has_more_than_texts:  # no list has supplied other values
         return False
     photo = await service.status(photo_id)
@@ -105,7 +103,7 @@ async def _merge_metadata(
 async def _correct_texts(
     service: Client, source: Source, photo_id: str, notify: Notify, *, dry_run: bool
 ) -> bool:
-    body: dict[str, Any] = {name: source.fields[name] for name in _TEXTS if name in source.fields}
+    body: dict[str, Any] = {name: source.fields[name] for name in EDITABLE if name in source.fields}
     if source.sidecar:
         body["sidecar"] = dict(source.sidecar)
     if not body:

@@ -12,12 +12,6 @@ from photo_pipeline.domain.values.texts.fields import GROUPS, TAKEN_AT
 from photo_pipeline.domain.values.texts.groups import Group, with_implied
 from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 
-SENT: Final = (
-    *("title", "headline", "caption", "keywords", "creator", "credit", "copyright", "usage_terms"),
-    "taken_at",
-)
-"""Fields that a client can send with an upload, besides the alt text."""
-
 Keepable = Literal[
     "copyright",
     "creator",

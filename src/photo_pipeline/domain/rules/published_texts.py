@@ -22,21 +22,17 @@ from photo_pipeline.domain.presets.stored import (
 from photo_pipeline.domain.values.moderation import Flag, Gate
 from photo_pipeline.domain.values.stage import KEYWORDS, ORIGINAL
 from photo_pipeline.domain.values.texts.camera import EQUIPMENT
-from photo_pipeline.domain.values.texts.fields import DESCRIPTIONS, TAKEN_AT
-from photo_pipeline.domain.values.texts.groups import FIELDS, Group, with_implied
+from photo_pipeline.domain.values.texts.fields import DESCRIPTIONS, FIELDS, TAKEN_AT
+from photo_pipeline.domain.values.texts.groups import with_implied
 from photo_pipeline.domain.values.texts.patterns import (
     find_contacts,
     find_words,
     normalized,
     without_licence_urls,
 )
+from photo_pipeline.domain.values.texts.table import TEXTS, Trait, names_with
 
-PUBLISHED_TEXTS: Final = (
-    *("alt_text", "title", "headline", "caption"),
-    *("keywords", "creator", "copyright", "taken_at"),
-)
-_RIGHTS_AND_ORIGIN: Final = frozenset({Group.COPYRIGHT, Group.CREATOR, Group.LICENCE, Group.ORIGIN})
-"""These groups have texts that only the metadata of pictures shows, such as the credit."""
+PUBLISHED_TEXTS: Final = names_with(Trait.PUBLIC)
 _BETWEEN_TEXTS: Final = "\n" * 4  # no pattern skips more than three separators
 
 
@@ -94,7 +90,7 @@ def _checked_texts(photo: Photo) -> set[tuple[str, str]]:
     # A worker has read the file's texts before it has stored them in the photo's fields.
     texts = visitor_texts(photo.model_copy(update=layers.shown))
     names = _further_fields(photo.preset.stages)
-    texts |= {name: text for name, text in layers.resolved.items() if name in names}
+    texts = {name: text for name, text in layers.resolved.items() if name in names} | texts
     texts.pop(TAKEN_AT, None)
     keywords = texts.pop(KEYWORDS, ())
     return {*texts.items(), *((KEYWORDS, keyword) for keyword in keywords)}
@@ -105,8 +101,9 @@ def _further_fields(stages: StoredStages) -> set[str]:
     kept = set(kept_groups(stages))
     if ORIGINAL in watermarked_sources(stages):  # its copy keeps the default groups
         kept.update(MetadataParameters().keep)
-    groups = with_implied(kept) & _RIGHTS_AND_ORIGIN
-    names = {name for name, group in FIELDS.items() if group in groups}
+    names = {text.name for text in TEXTS if text.group in with_implied(kept)}
+    if renditions_to_blur(stages):
+        names -= DESCRIPTIONS
     return {*names, *EQUIPMENT.values()}
 
 

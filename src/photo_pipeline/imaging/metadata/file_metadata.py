@@ -15,11 +15,12 @@ from photo_pipeline.domain.values.texts import capture_time
 from photo_pipeline.domain.values.texts.fields import (
     DETAILS,
     DIGITIZED_AT,
+    FIELDS,
     RATING,
     SUBSECOND,
     TAKEN_AT,
 )
-from photo_pipeline.domain.values.texts.groups import FIELDS, Group, with_implied
+from photo_pipeline.domain.values.texts.groups import Group, with_implied
 from photo_pipeline.imaging.containers import jpeg_segments
 from photo_pipeline.imaging.containers.blocks import Block, BlockKind, tolerant
 from photo_pipeline.imaging.containers.gif import gif_blocks

@@ -11,6 +11,7 @@ from hashlib import md5
 from typing import Final
 
 from photo_pipeline.domain.values.texts.groups import Group
+from photo_pipeline.domain.values.texts.table import TEXTS
 from photo_pipeline.imaging.containers.blocks import DAMAGE, Block, BlockKind
 from photo_pipeline.imaging.metadata.items import Item, as_field, one_line
 from photo_pipeline.runtime.text.legacy_encodings import Decode
@@ -30,40 +31,21 @@ MAX_LENGTH: Final = 0x8000  # Larger values mark an extended length, which no pr
 MAX_DATASETS: Final = 10_000
 MAX_RESOURCES: Final = 10_000
 
-FIELDS: Final = {
-    5: "title",
-    25: "keywords",
-    80: "creator",
-    105: "headline",
-    110: "credit",
-    116: "copyright",
-    120: "caption",
-}
+FIELDS: Final = {text.iptc: text.name for text in TEXTS if text.iptc and text.group}
 READ_AS: Final = {
     55: "captured_at",
     60: "captured_time",
     62: "digitized_at",
     63: "digitized_time",
-    90: "city",
-    92: "location",
-    95: "state",
-    101: "country",
-    103: "job_id",
-    115: "source",
+    **{text.iptc: text.name for text in TEXTS if text.iptc and not text.group},
 }
 """Datasets that are read for the status document, but never written to renditions."""
 LISTS: Final = frozenset({25, 80})  # Datasets with one value each, which may be repeated.
 GROUPS: Final[dict[int, Group]] = {
-    25: Group.KEYWORDS,
-    80: Group.CREATOR,
-    110: Group.CREATOR,
-    116: Group.COPYRIGHT,
+    **{text.iptc: text.group or Group.IPTC for text in TEXTS if text.iptc},
     **dict.fromkeys((26, 27, 90, 92, 95, 100, 101), Group.LOCATION),
     **dict.fromkeys((85, 118, 122), Group.PERSON),
     **dict.fromkeys((55, 60, 62, 63), Group.CAPTURE_TIME),
-    **dict.fromkeys((105, 120), Group.CAPTION),
-    5: Group.TITLE,
-    **dict.fromkeys((103, 115), Group.IPTC),
 }
 RESOURCES: Final[dict[int, BlockKind]] = {
     0x0404: BlockKind.IPTC,

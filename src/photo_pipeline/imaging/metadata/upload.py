@@ -7,13 +7,14 @@ from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.values.provenance import AI_SOURCE_TYPES, Origin, ToldBy, make_origin
 from photo_pipeline.domain.values.texts.capture_time import as_exif
 from photo_pipeline.domain.values.texts.fields import (
+    FIELDS,
     STORED,
     SUBSECOND,
     TAKEN_AT,
     TOLD_BY,
     TextLayers,
 )
-from photo_pipeline.domain.values.texts.groups import FIELDS, Group, with_implied
+from photo_pipeline.domain.values.texts.groups import Group, with_implied
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, file_blocks, read_blocks
 from photo_pipeline.imaging.metadata.items import as_field
 from photo_pipeline.imaging.metadata.manifests import Manifests, find_manifests

@@ -12,9 +12,10 @@ from typing import Any, Final, NamedTuple
 from xml.parsers import expat
 
 from photo_pipeline.domain.values.provenance import read_data_mining, read_source_type
+from photo_pipeline.domain.values.texts.fields import FIELDS as FIELD_GROUPS
 from photo_pipeline.domain.values.texts.fields import KEYWORD_PATHS, RATING
-from photo_pipeline.domain.values.texts.groups import FIELDS as FIELD_GROUPS
 from photo_pipeline.domain.values.texts.groups import Group
+from photo_pipeline.domain.values.texts.table import TEXTS, Text, Trait, names_with
 from photo_pipeline.imaging.metadata.items import Item, as_field, join_keywords, one_line
 from photo_pipeline.imaging.metadata.panorama import GPANO, PROPERTIES, read_number, read_projection
 from photo_pipeline.runtime.text.legacy_encodings import Decode, guess_text
@@ -32,16 +33,23 @@ _NON_ASCII_TEXT: Final = re.compile(rb'(?<=[>"])[^<>"\x80-\xff]*+[\x80-\xff][^<>
 RDF: Final = "http://www.w3.org/1999/02/22-rdf-syntax-ns#"
 XML: Final = "http://www.w3.org/XML/1998/namespace"
 DC: Final = "http://purl.org/dc/elements/1.1/"
-PHOTOSHOP: Final = "http://ns.adobe.com/photoshop/1.0/"
-RIGHTS: Final = "http://ns.adobe.com/xap/1.0/rights/"
-CC: Final = "http://creativecommons.org/ns#"
 PLUS: Final = "http://ns.useplus.org/ldf/xmp/1.0/"
-IPTC_CORE: Final = "http://iptc.org/std/Iptc4xmpCore/1.0/xmlns/"
 IPTC_EXTENSION: Final = "http://iptc.org/std/Iptc4xmpExt/2008-02-29/"
 XMP: Final = "http://ns.adobe.com/xap/1.0/"
 EXIF: Final = "http://ns.adobe.com/exif/1.0/"
 EXIF_EXTENSION: Final = "http://cipa.jp/exif/1.0/"
 TIFF: Final = "http://ns.adobe.com/tiff/1.0/"
+NAMESPACES: Final = {
+    "dc": DC,
+    "photoshop": "http://ns.adobe.com/photoshop/1.0/",
+    "xmpRights": "http://ns.adobe.com/xap/1.0/rights/",
+    "cc": "http://creativecommons.org/ns#",
+    "plus": PLUS,
+    "Iptc4xmpExt": IPTC_EXTENSION,
+    "Iptc4xmpCore": "http://iptc.org/std/Iptc4xmpCore/1.0/xmlns/",
+    "GPano": GPANO,
+}
+"""The namespaces of the table of texts, by prefix."""
 CHINESE_LABELS: Final = frozenset(
     (f"http://www.tc260.org.cn/ns/AIGC/1.0{end}", "AIGC") for end in ("/", "")
 )
@@ -51,25 +59,15 @@ STRUCTURE: Final = frozenset({"adobe:ns:meta/", XML, RDF})
 SYNTAX: Final = frozenset({(XML, "lang"), (RDF, "parseType")})
 """Attributes that describe how to read a value."""
 
+
+def _property(text: Text) -> tuple[str, str]:
+    prefix, name = text.xmp_property.split(":")
+    return NAMESPACES[prefix], name
+
+
 FIELDS: Final[dict[tuple[str, str], str]] = {
-    (DC, "creator"): "creator",
-    (DC, "rights"): "copyright",
-    (PHOTOSHOP, "Credit"): "credit",
-    (RIGHTS, "UsageTerms"): "usage_terms",
-    (RIGHTS, "WebStatement"): "web_statement",
-    (CC, "license"): "licence",
-    (PLUS, "LicensorURL"): "licensor_url",
-    (PLUS, "DataMining"): "data_mining",
-    (PLUS, "OtherConstraints"): "constraints",
-    (IPTC_EXTENSION, "DigitalSourceType"): "digital_source_type",
+    **{_property(text): text.name for text in TEXTS if text.xmp and text.group},
     **dict.fromkeys(CHINESE_LABELS, "digital_source_type"),
-    (IPTC_EXTENSION, "AISystemUsed"): "ai_system",
-    (IPTC_EXTENSION, "AISystemVersionUsed"): "ai_system_version",
-    (IPTC_CORE, "AltTextAccessibility"): "alt_text",
-    (DC, "title"): "title",
-    (PHOTOSHOP, "Headline"): "headline",
-    (DC, "description"): "caption",
-    (DC, "subject"): "keywords",
     **{(GPANO, name): field for field, name in PROPERTIES.items()},
 }
 LISTS: Final = frozenset({"creator", "keywords"})
@@ -81,7 +79,8 @@ KEYWORD_TREES: Final = {
 """Properties with keyword trees, and what separates the levels of a path."""
 INTERNAL_TREES: Final = frozenset({"darktable", "_Digikam_Internal_Tags_"})
 READ_AS: Final[dict[tuple[str, ...], str]] = {
-    (PHOTOSHOP, "DateCreated"): "captured_at",
+    **{_property(text): text.name for text in TEXTS if text.xmp and not text.group},
+    (NAMESPACES["photoshop"], "DateCreated"): "captured_at",
     (EXIF, "DateTimeOriginal"): "captured_at",
     (EXIF, "DateTimeDigitized"): "digitized_at",
     (XMP, "CreateDate"): "digitized_at",
@@ -97,10 +96,6 @@ READ_AS: Final[dict[tuple[str, ...], str]] = {
     (EXIF, "ISOSpeedRatings"): "iso",
     (EXIF_EXTENSION, "RecommendedExposureIndex"): "iso",
     (EXIF, "RecommendedExposureIndex"): "iso",  # where Adobe's programs write it
-    (IPTC_CORE, "Location"): "location",
-    (PHOTOSHOP, "City"): "city",
-    (PHOTOSHOP, "State"): "state",
-    (PHOTOSHOP, "Country"): "country",
     **{
         (IPTC_EXTENSION, structure, IPTC_EXTENSION, name): field
         for structure in ("LocationShown", "LocationCreated")
@@ -111,12 +106,7 @@ READ_AS: Final[dict[tuple[str, ...], str]] = {
             ("CountryName", "country"),
         )
     },
-    (IPTC_EXTENSION, "Event"): "event",
-    (IPTC_EXTENSION, "PersonInImage"): "people",
-    (PHOTOSHOP, "TransmissionReference"): "job_id",
-    (DC, "identifier"): "identifier",
     (XMP, "Identifier"): "identifier",
-    (PHOTOSHOP, "Source"): "source",
     (DC, "source"): "source",
 }
 """Properties that are read but never written, by path. A field's first entry takes precedence."""
@@ -152,7 +142,7 @@ def _rational(value: str) -> str:
 
 
 READERS: Final[Mapping[str, Callable[[str], str]]] = {
-    **dict.fromkeys(("web_statement", "licence", "licensor_url"), _url),
+    **dict.fromkeys(names_with(Trait.URL), _url),
     **dict.fromkeys(("ai_system", "ai_system_version"), _system),
     "data_mining": read_data_mining,
     "digital_source_type": read_source_type,

@@ -18,11 +18,11 @@ from photo_pipeline.api.endpoints.photos.upload_texts import UploadTexts
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.uploading.fixed_fields import _FORM_FIELDS
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.domain.presets.metadata import SENT
 from photo_pipeline.domain.presets.preset import Presets, make_presets
 from photo_pipeline.domain.rules.changes import metadata_read
 from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.domain.values.texts.fields import SENT
 from photo_pipeline.pipeline.stages import load_all
 from photo_pipeline.storage.mongo.access.credentials import StoredToken
 from support.api import PHOTO, api_over

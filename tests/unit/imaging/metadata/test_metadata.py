@@ -17,7 +17,8 @@ from pydantic import ValidationError
 
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MetadataParameters
 from photo_pipeline.domain.values.stage import ORIGINAL, Output, Subject
-from photo_pipeline.domain.values.texts.groups import FIELDS, Group
+from photo_pipeline.domain.values.texts.fields import FIELDS
+from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.metadata.exif import make_exif
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata, save_options

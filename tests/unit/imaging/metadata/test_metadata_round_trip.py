@@ -7,9 +7,9 @@ from typing import get_args
 import pytest
 from PIL import Image
 
-from photo_pipeline.domain.presets.metadata import SENT, Keepable, MetadataParameters
+from photo_pipeline.domain.presets.metadata import Keepable, MetadataParameters
 from photo_pipeline.domain.values.stage import ORIGINAL, Subject
-from photo_pipeline.domain.values.texts.groups import FIELDS
+from photo_pipeline.domain.values.texts.fields import FIELDS, SENT
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.encode import WRITTEN
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata, save_options

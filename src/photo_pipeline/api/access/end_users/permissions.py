@@ -10,32 +10,15 @@ from typing import TYPE_CHECKING, Any, Final, Self
 
 from pydantic import BaseModel
 
+from photo_pipeline.domain.values.texts.fields import EDITABLE
+
 if TYPE_CHECKING:  # the command `key` would wait for the import of PyMongo
     from photo_pipeline.storage.mongo.access.credentials import StoredToken, StoredUploadUrl
 
 WRITABLE: Final = frozenset(
     {
-        "filename",
-        "folder",
-        "background",
-        "private",
-        "hidden_from_guests",
-        "sidecar",
-        "edit",
-        "focal_point",
-        "alt_text",
-        "title",
-        "headline",
-        "caption",
-        "keywords",
-        "taken_at",
-        "preset",
-        "batch",
-        "metadata",
-        "creator",
-        "credit",
-        "copyright",
-        "usage_terms",
+        *("filename", "folder", "preset", "batch", "background", "private", "hidden_from_guests"),
+        *("edit", "focal_point", "metadata", "sidecar", *EDITABLE),
     }
 )
 """The fields of uploads and edits that end users may set, unless they are in ``fixed``."""

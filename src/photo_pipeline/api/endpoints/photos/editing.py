@@ -45,7 +45,9 @@ from photo_pipeline.domain.rules.privacy import (
 from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.values.claims import Claims
 from photo_pipeline.domain.values.owners import OwnerId
-from photo_pipeline.domain.values.texts.fields import EDITABLE, EDITABLE_DETAILS, PLAIN
+from photo_pipeline.domain.values.stage import KEYWORDS
+from photo_pipeline.domain.values.texts.fields import EDITABLE
+from photo_pipeline.domain.values.texts.table import Trait
 from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.domain.views.document import StatusDocument
 from photo_pipeline.imaging.metadata.items import unique_keywords
@@ -59,7 +61,7 @@ _IGNORED: Final = "Ignored-Parameters"
 _SWITCHES: Final = frozenset({"private", "hidden_from_guests"})
 
 _METADATA_BYTES: Final = 6 * fields.FIELD_BYTES  # a JSON escape turns one byte into at most 6
-_TEXTS: Final = (*PLAIN, *EDITABLE_DETAILS)
+_TEXTS: Final = tuple(name for name in EDITABLE if name != KEYWORDS)
 _TEXT_CHARACTERS: Final = len(_TEXTS) * MAX_FIELD + MAX_KEYWORDS_LENGTH + MAX_FOLDER_LENGTH
 _TEXT_BYTES: Final = 12 * _TEXT_CHARACTERS  # an escaped character takes at most 12 bytes
 EDITS_BYTES: Final = BODY_BYTES + _METADATA_BYTES + _TEXT_BYTES
@@ -69,27 +71,19 @@ MERGE_PATCH: Final = "application/merge-patch+json"
 _Text = Annotated[str, Field(max_length=MAX_FIELD)]
 
 
-class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
+@fields.with_text_fields(
+    Trait.EDITABLE, lambda text: Annotated[_Text | None, Field(description=text.description)]
+)
+class _PictureAndTextEdits(picture_edits.PictureEdits, frozen=True):
+    pass
+
+
+class Edits(_PictureAndTextEdits, frozen=True, extra="forbid"):
     """The new values. Null removes a value, and an omitted field stays unchanged."""
 
-    alt_text: str | None = Field(
-        default=None, max_length=fields.MAX_ALT_TEXT_LENGTH, description="Text for screen readers."
-    )
-    title: _Text | None = Field(default=None, description="A short name.")
-    headline: _Text | None = Field(default=None, description="A summary in one line.")
-    caption: _Text | None = Field(default=None, description="What the photo shows.")
     keywords: list[_Text] | None = Field(
         default=None,
         description=f"At most {MAX_KEYWORDS}, with {MAX_KEYWORDS_LENGTH} characters together.",
-    )
-    creator: _Text | None = Field(default=None, description="The photographer.")
-    credit: _Text | None = Field(default=None, description="The credit line, shown in `details`.")
-    copyright: _Text | None = Field(default=None, description="The copyright notice.")
-    usage_terms: _Text | None = Field(
-        default=None, description="How the photo may be used, shown in `details`."
-    )
-    taken_at: _Text | None = Field(
-        default=None, description="Local time, such as `2019-07-14` or `2019-07-14T00:30:00+13:00`."
     )
     folder: str | None = Field(
         default=None,
@@ -135,10 +129,11 @@ class Edits(picture_edits.PictureEdits, frozen=True, extra="forbid"):
         keywords = _checked_keywords(self.keywords or ())
         metadata = self.metadata or {}
         _check_metadata(metadata)
-        texts = {name: fields.parse_text(name, getattr(self, name) or "") for name in _TEXTS}
+        sent = dict(self)
+        texts = {name: fields.parse_text(name, sent[name] or "") for name in _TEXTS}
         values = {
             **{name: text or None for name, text in texts.items()},
-            "alt_text": fields.parse_alt_text(self.alt_text or ""),
+            "alt_text": fields.parse_alt_text(sent["alt_text"] or ""),
             "keywords": keywords or None,
             "folder": fields.parse_folder(self.folder or ""),
             "metadata": metadata,

@@ -5,7 +5,7 @@ edits. Each layer overrides those before it. This endpoint changes only the side
 """
 
 from copy import replace
-from typing import Any, Final, NamedTuple
+from typing import Annotated, Any, Final, NamedTuple
 
 import structlog
 from aiohttp import web
@@ -22,13 +22,14 @@ from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES, text_edits
 from photo_pipeline.api.services.owner_limits import update_within_limits
 from photo_pipeline.api.services.runs import Ignored, IgnoredField, current_preset
-from photo_pipeline.api.uploading.fields import parse_alt_text, parse_text
+from photo_pipeline.api.uploading.fields import parse_alt_text, parse_text, with_text_fields
 from photo_pipeline.api.uploading.sidecar import SIDECAR, SIDECAR_BYTES, parse_sidecar
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.changes import Change, after_edit, texts_replaced
 from photo_pipeline.domain.rules.removal.recovery_records import decision_time
 from photo_pipeline.domain.values.stage import ALT_TEXT
 from photo_pipeline.domain.values.texts.fields import TOLD_BY, TextLayers, Texts
+from photo_pipeline.domain.values.texts.table import Trait
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import read_body, read_query
 from photo_pipeline.storage.operations.recovery_records import record_text_names
@@ -44,24 +45,18 @@ class _ParsedTexts(NamedTuple):
     ignored: dict[str, str]  # reasons by field name
 
 
-class UploadTexts(BaseModel, frozen=True, extra="forbid"):
+@with_text_fields(
+    Trait.EDITABLE, lambda text: Annotated[str | None, Field(description=text.description)]
+)
+class _FormTexts(BaseModel, frozen=True):
+    pass
+
+
+class UploadTexts(_FormTexts, frozen=True, extra="forbid"):
     """The fields of the upload form. Null removes a value, and an omitted field stays unchanged."""
 
-    alt_text: str | None = Field(default=None, description="Text for screen readers.")
-    title: str | None = Field(default=None, description="A short name.")
-    headline: str | None = Field(default=None, description="A summary in one line.")
-    caption: str | None = Field(default=None, description="What the photo shows.")
     keywords: str | list[str] | None = Field(
         default=None, description="A list, or words between `;`."
-    )
-    creator: str | None = Field(default=None, description="The photographer.")
-    credit: str | None = Field(default=None, description="The credit line, shown in `details`.")
-    copyright: str | None = Field(default=None, description="The copyright notice.")
-    usage_terms: str | None = Field(
-        default=None, description="How the photo may be used, shown in `details`."
-    )
-    taken_at: str | None = Field(
-        default=None, description="Local time, such as `2019-07-14` or `2019-07-14T00:30:00+13:00`."
     )
     sidecar: dict[str, Any] | None = Field(
         default=None, description="Replaces the whole earlier sidecar."

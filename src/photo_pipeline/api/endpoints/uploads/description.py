@@ -12,6 +12,7 @@ from photo_pipeline.api.uploading.idempotency import KEY, MAX_KEY_LENGTH, REPLAY
 from photo_pipeline.domain.presets.metadata import MAX_FIELD, MAX_KEYWORDS, MAX_KEYWORDS_LENGTH
 from photo_pipeline.domain.values.names import DEFAULT_PRESET
 from photo_pipeline.domain.values.pictures.formats import FORMATS
+from photo_pipeline.domain.values.texts.table import TEXTS, Trait
 from photo_pipeline.domain.values.uploads.batch import MAX_BATCH_LENGTH
 from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH
 from photo_pipeline.imaging.metadata import sidecar
@@ -38,22 +39,18 @@ _FIELDS: Final[Json] = {
         "of width and height from the upper left corner, such as `0.5,0.4`.",
         "default": "",
     },
+    **{
+        text.name: _text(
+            f"{text.description} Overrides the embedded metadata. At most {MAX_FIELD} characters."
+        )
+        for text in TEXTS
+        if Trait.EDITABLE in text.traits
+    },
+    # Three texts have rules of their own.
     "alt_text": _text(
         "What the photo shows, for screen readers. By default the alt "
         f"text in the file. At most {MAX_ALT_TEXT_LENGTH} characters."
     ),
-    **{
-        name: _text(f"{meaning} Overrides the embedded metadata. At most {MAX_FIELD} characters.")
-        for name, meaning in {
-            "title": "A short name.",
-            "headline": "A summary in one line.",
-            "caption": "What the photo shows.",
-            "creator": "The photographer.",
-            "credit": "The credit line, shown in `details`.",
-            "copyright": "The copyright notice.",
-            "usage_terms": "How the photo may be used, shown in `details`.",
-        }.items()
-    },
     "keywords": _text(
         "Its keywords, separated by commas, or by semicolons. Overrides the embedded metadata. At "
         f"most {MAX_KEYWORDS}, with {MAX_KEYWORDS_LENGTH} characters together."

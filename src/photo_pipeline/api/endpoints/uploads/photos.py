@@ -20,8 +20,8 @@ from photo_pipeline.api.services.runs import Accepted, accepted_response
 from photo_pipeline.api.uploading.form_upload import receive_form
 from photo_pipeline.api.uploading.idempotency import KEY, REPLAYED
 from photo_pipeline.api.uploading.sender import Sender
-from photo_pipeline.domain.presets.metadata import SENT as TEXT_FIELDS
 from photo_pipeline.domain.values.pictures.formats import SUPPORTED
+from photo_pipeline.domain.values.texts.fields import EDITABLE
 
 
 @Endpoint("POST /upload/", for_owners(UPLOAD), PHOTOS)
@@ -64,8 +64,7 @@ API_DOCS[upload_photo] = EndpointDoc(
         "file",
         "preset",
         "focal_point",
-        "alt_text",
-        *TEXT_FIELDS,
+        *EDITABLE,
         "sidecar",
         "folder",
         "batch",

@@ -38,16 +38,17 @@ from photo_pipeline.api.endpoints.uploads.description import (
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.runs import Ignored, ignored_fields
 from photo_pipeline.api.uploading import fixed_fields
-from photo_pipeline.api.uploading.fields import FIELD_BYTES
+from photo_pipeline.api.uploading.fields import FIELD_BYTES, with_text_fields
 from photo_pipeline.api.uploading.form import misplaced_fields, presets_in_query
 from photo_pipeline.api.uploading.form_upload import receive_form
 from photo_pipeline.api.uploading.idempotency import KEY
 from photo_pipeline.api.uploading.ignored_presets import refuse_ignored_presets
 from photo_pipeline.api.uploading.sender import Sender
 from photo_pipeline.domain.photo import Photo, new_photo_id, utc_now
-from photo_pipeline.domain.presets.metadata import SENT as TEXT_FIELDS
 from photo_pipeline.domain.values.owners import OwnerId
 from photo_pipeline.domain.values.status import PhotoStatus
+from photo_pipeline.domain.values.texts.fields import EDITABLE
+from photo_pipeline.domain.values.texts.table import Trait
 from photo_pipeline.domain.values.uploads.batch import MAX_BATCH_LENGTH
 from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
 from photo_pipeline.runtime.http.problems import json_response
@@ -62,6 +63,7 @@ DEFAULT_LIFETIME_S: Final = 3600
 MAX_LIFETIME_S: Final = 86_400  # a web page rarely stays open for more than a day
 
 
+@with_text_fields(Trait.FIXABLE, lambda _: fixed_fields.FixedText)
 class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     """What may be uploaded, and for how long."""
 
@@ -77,10 +79,6 @@ class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     owner: OwnerId | None = Field(
         default=None, description="The user to whom the photo will belong."
     )
-    creator: fixed_fields.FixedText = None
-    credit: fixed_fields.FixedText = None
-    copyright: fixed_fields.FixedText = None
-    usage_terms: fixed_fields.FixedText = None
     private: fixed_fields.FixedPrivate = None
     max_bytes: Annotated[Bytes, Field(ge=1)] | None = Field(
         default=None, description="The maximum file size. Defaults to the service's upload limit."
@@ -260,7 +258,7 @@ API_DOCS[upload_to_address] = EndpointDoc(
         {**in_query(TOKEN, "The token of the upload URL.", TEXT), "required": True},
         IDEMPOTENCY_KEY,
     ),
-    body=form_body("file", "focal_point", "alt_text", *TEXT_FIELDS, "sidecar", "folder", "private"),
+    body=form_body("file", "focal_point", *EDITABLE, "sidecar", "folder", "private"),
     responses={
         202: Response(
             "Accepted.",

@@ -21,7 +21,8 @@ from photo_pipeline.domain.values.stage import (
 )
 from photo_pipeline.domain.values.texts.camera import EQUIPMENT, EXPOSURE, describe_camera
 from photo_pipeline.domain.values.texts.capture_time import refine, time_in_file_name
-from photo_pipeline.domain.values.texts.groups import FIELDS, Group
+from photo_pipeline.domain.values.texts.groups import Group
+from photo_pipeline.domain.values.texts.table import TEXTS, Trait, names_with
 from photo_pipeline.runtime.omitted_fields import is_empty
 
 Texts = Mapping[str, str]
@@ -46,26 +47,33 @@ AI_SYSTEM: Final = "ai_system"
 AI_SYSTEM_VERSION: Final = "ai_system_version"
 _TIME_IN_NAME: Final = "time_in_name"  # inherited from the name of a replaced file
 
-PLAIN: Final = (ALT_TEXT, TITLE, HEADLINE, CAPTION, CREATOR, "copyright", TAKEN_AT)
-"""The texts that are copied unchanged to the status document."""
-DESCRIPTIONS: Final = frozenset({ALT_TEXT, TITLE, HEADLINE, CAPTION, KEYWORDS})
-"""These texts may name the people in a photo, so its blurred copies lack them."""
-EDITABLE_DETAILS: Final = ("credit", "usage_terms")
-EDITABLE: Final = (*PLAIN, KEYWORDS, *EDITABLE_DETAILS)
-_PLACE: Final = ("location", "city", "state", "country")
-SEARCHED_DETAILS: Final = (
-    *(*_PLACE, "event", "people", "job_id", "identifier", "source", "credit"),
-    KEYWORD_PATHS,
-)
-DETAILS: Final = (*SEARCHED_DETAILS, "usage_terms", "web_statement", "licence", "licensor_url")
+TOP_LEVEL: Final = names_with(Trait.TOP_LEVEL)
+DETAILS: Final = names_with(Trait.NONE, without=Trait.TOP_LEVEL | Trait.INTERNAL)
+EDITABLE: Final = names_with(Trait.EDITABLE)
+EDITABLE_DETAILS: Final = names_with(Trait.EDITABLE, without=Trait.TOP_LEVEL)
+SEARCHED_DETAILS: Final = names_with(Trait.SEARCHED, without=Trait.TOP_LEVEL)
+SENT: Final = tuple(name for name in EDITABLE if name != ALT_TEXT)
+"""The texts of the upload form, except the alt text, which is a strict field."""
 STORED: Final = (
-    *(*PLAIN, KEYWORDS, RATING, *DETAILS, *EQUIPMENT.values(), *EXPOSURE.values()),
-    *(DIGITIZED_AT, DATA_MINING, "constraints", SOURCE_TYPE, AI_SYSTEM, AI_SYSTEM_VERSION, TOLD_BY),
+    *names_with(Trait.NONE),
+    *(*EQUIPMENT.values(), *EXPOSURE.values(), RATING, DIGITIZED_AT, TOLD_BY),
 )
 """The fields of a file that the status document is made from, or that a replacement inherits."""
-_INHERITED: Final = frozenset(STORED).difference(_PLACE, EXPOSURE.values(), [RATING])
+_INHERITED: Final = frozenset(STORED) - {*names_with(Trait.PLACE), *EXPOSURE.values(), RATING}
 """A user may replace a file to hide where it was taken, so no place is inherited. The exposure
 describes only its own file, and a file without a rating has had its stars removed."""
+FIELDS: Final[Mapping[str, Group]] = {
+    **{text.name: text.group for text in TEXTS if text.group and text.xmp},
+    **dict.fromkeys((*EQUIPMENT.values(), *EXPOSURE.values()), Group.CAMERA),
+    **dict.fromkeys(("captured_at", "captured_offset"), Group.CAPTURE_TIME),
+    **dict.fromkeys(("projection", "heading", "pitch", "roll"), Group.PANORAMA),
+    **dict.fromkeys(("sphere_width", "sphere_height", "area_width", "area_height"), Group.PANORAMA),
+    **dict.fromkeys(("area_left", "area_top"), Group.PANORAMA),
+}
+"""Fields that renditions can keep, by their names in receipts."""
+_DESCRIBING: Final = (Group.ALT_TEXT, Group.TITLE, Group.CAPTION, Group.KEYWORDS)
+DESCRIPTIONS: Final = frozenset(text.name for text in TEXTS if text.group in _DESCRIBING)
+"""These texts may name the people in a photo, so its blurred copies lack them."""
 GROUPS: Final[Mapping[str, Group]] = {
     **FIELDS,
     **dict.fromkeys((TAKEN_AT, DIGITIZED_AT), Group.CAPTURE_TIME),
@@ -130,7 +138,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
             told_by="credentials" if texts.get(TOLD_BY) == "credentials" else "xmp",
         )
         return {
-            **{name: texts.get(name) for name in (*PLAIN, DATA_MINING)},
+            **{name: texts.get(name) for name in TOP_LEVEL},
             KEYWORDS: texts[KEYWORDS].split(SEPARATOR) if KEYWORDS in texts else None,
             RATING: int(texts[RATING]) if RATING in texts else None,
             "camera": describe_camera(texts),

@@ -9,8 +9,8 @@ from typing import Final
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.plate_guard import GUARDED_PLATES
 from photo_pipeline.domain.values.stage import ALT_TEXT
-from photo_pipeline.domain.values.texts.fields import DESCRIPTIONS
-from photo_pipeline.domain.values.texts.groups import FIELDS, Group
+from photo_pipeline.domain.values.texts.fields import DESCRIPTIONS, FIELDS
+from photo_pipeline.domain.values.texts.groups import Group
 from photo_pipeline.storage.mongo.client import Document
 
 _EXISTS: Final[Document] = {"$exists": True}
