@@ -19,10 +19,12 @@ sub vcl_recv {
   if (local.socket == "purge") {
     call purge_photos;
   }
-  # Pipe, because WebSockets need it, and Varnish would hold originals and ZIP files in memory.
+  # Pipe, because WebSockets need it, and Varnish would hold originals, downloads and ZIP files in
+  # memory, although it may not cache them.
   if (req.method !~ "^(GET|HEAD)$"
       || req.url !~ "^[^?]*/photos/[0-9a-f-]{36}/[^/?]+(\?|$)"
-      || req.url ~ "^[^?]*/original(\?|$)") {
+      || req.url ~ "^[^?]*/original(\?|$)"
+      || req.url ~ "[?&]download(=|&|$)") {
     return (pipe);
   }
   call normalize_accept;

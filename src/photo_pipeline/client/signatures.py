@@ -12,7 +12,7 @@ from photo_pipeline.client.errors import InvalidWebhookError, MalformedWebhookEr
 from photo_pipeline.domain.messages.bodies import OutcomeEvent
 from photo_pipeline.errors import MalformedMessageError
 from photo_pipeline.runtime.text.user_input import split_list
-from photo_pipeline.runtime.urls.signed_urls import EXPIRY, SIGNATURE, signature
+from photo_pipeline.runtime.urls.signed_urls import DOWNLOAD, EXPIRY, SIGNATURE, signature
 from photo_pipeline.runtime.webhook_signing import signed_headers, signing_keys
 
 TOLERANCE_S: Final = 300  # as in the libraries of Standard Webhooks
@@ -56,10 +56,13 @@ def verify_webhook(
         raise MalformedWebhookError(error.message) from error
 
 
-def sign_url(url: str, secret: str, *, lifetime_s: float = 3600) -> str:
+def sign_url(
+    url: str, secret: str, *, lifetime_s: float = 3600, download: str | None = None
+) -> str:
     """Return the *url* of a picture with a signature that is valid for *lifetime_s*.
 
     *url* may be a path, and may already be signed. *secret* is the value of PHOTO_SIGNING_SECRETS.
+    With *download*, a browser saves the picture under that name instead of showing it.
     """
     parsed = URL(url)
     listed_keys = split_list(secret)
@@ -71,4 +74,6 @@ def sign_url(url: str, secret: str, *, lifetime_s: float = 3600) -> str:
     expiry = str(int(time.time() + lifetime_s))
     signing_key = listed_keys[0].encode()
     query = {EXPIRY: expiry, SIGNATURE: signature(signing_key, path_match.group(), expiry)}
+    if download is not None:
+        query[DOWNLOAD] = download
     return str(parsed.update_query(query))

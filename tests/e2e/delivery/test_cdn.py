@@ -5,6 +5,7 @@ from collections import deque
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from functools import partial
+from itertools import product
 from pathlib import Path
 from typing import Any
 from uuid import uuid4
@@ -45,6 +46,11 @@ watermark = false
 """
 CHROME = "image/avif,image/webp,image/apng,image/svg+xml,image/*,*/*;q=0.8"
 FIREFOX = "image/avif,image/webp,image/png,image/svg+xml,image/*;q=0.8,*/*;q=0.5"
+DOWNLOADS = {
+    "download=Se%C3%B1al%20%E6%B5%B7": "Señal 海.jpg",
+    "download": "photo-320.jpg",
+    "d%6Fwnload=Ada": "Ada.jpg",  # Varnish does not recognise this one
+}
 
 
 @dataclass(frozen=True)
@@ -114,6 +120,7 @@ async def test_pictures_are_cached_until_they_are_withdrawn(
             assert kept[0] in await stream.receive_str()
         await TusClient(Caller(cache.http, cache.url)).resume_after_a_cut()
         await _browsers_share_their_formats(cache, f"/photos/{deleted[0]}/w160")
+        await _each_visitor_gets_its_own_name(cache, [deleted[1], rejected[1], signed[1]])
         spellings = (f"/photos/%30{deleted[0][1:]}/320", f"/photos/{deleted[0]}/320/?a=b")
         for path in spellings * 2:
             assert await cache.view(path) in {(200, "MISS"), (200, None)}  # None: piped
@@ -125,6 +132,8 @@ async def test_pictures_are_cached_until_they_are_withdrawn(
         await call("PATCH", f"/photos/{edited[0]}", {"edit": {"rotate": 90}})
         for status, (_, url) in ((410, deleted), (410, erased), (403, rejected), (403, reserved)):
             await cache.until_status(status, url)
+            for parameter in DOWNLOADS:
+                assert (await cache.view(f"{url}&{parameter}"))[0] == status
         for path in (*spellings, f"/photos/{deleted[0]}/w160"):
             for accept in (CHROME, "image/webp", "*/*"):
                 assert (await cache.view(path, Accept=accept))[0] == 410
@@ -188,6 +197,17 @@ async def _browsers_share_their_formats(cache: Cache, path: str) -> None:
                 return response.content_type == f"image/{expected}"
 
         await until(has_format)
+
+
+async def _each_visitor_gets_its_own_name(cache: Cache, paths: list[str]) -> None:
+    for path, (parameter, name) in product(paths * 2, DOWNLOADS.items()):
+        async with cache.http.get(URL(f"{cache.url}{path}&{parameter}", encoded=True)) as response:
+            assert response.headers.get("X-Cache") != "HIT"
+            assert response.content_disposition.type == "attachment"
+            assert response.content_disposition.filename == name
+        async with cache.http.get(cache.url + path) as response:
+            assert response.content_disposition.type == "inline"
+            assert response.content_disposition.filename == "photo-320.jpg"
 
 
 async def _only_the_purge_port_purges(cache: Cache, photo_id: str, path: str) -> None:

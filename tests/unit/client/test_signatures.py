@@ -72,6 +72,12 @@ def test_service_accepts_a_signed_url(url: str) -> None:
         signer.seconds_left("/photos/a/640", URL(sign_url(url, "first", lifetime_s=-1)).query)
 
 
+def test_signed_url_can_be_a_download() -> None:
+    signed = URL(sign_url("/photos/a/640", "first", download="Señal & 海"))
+    assert signed.query["download"] == "Señal & 海"
+    assert Signer(secrets=(b"first",)).seconds_left("/photos/a/640", signed.query)
+
+
 def test_only_picture_urls_are_signed() -> None:
     with pytest.raises(ValueError, match="not the URL of a picture"):
         sign_url("/status/a", "secret")

@@ -22,6 +22,7 @@ from photo_pipeline.errors import InvalidSignatureError, SignatureExpiredError
 EXPIRY: Final = "exp"
 SIGNATURE: Final = "sig"
 SHARE: Final = "share"
+DOWNLOAD: Final = "download"  # the name of an attachment; no signature covers it
 
 _UNIX_TIME: Final = re.compile("[0-9]{1,11}")
 _SIGNED_URL: Final = re.compile(

@@ -4,6 +4,7 @@ import io
 import json
 import zipfile
 from dataclasses import replace
+from urllib.parse import urlencode
 
 import pytest
 
@@ -71,6 +72,33 @@ async def test_no_cache_may_share_the_redirect_or_the_clean_picture(site) -> Non
                 200,
                 "private, no-cache",
             )
+
+
+async def test_download_survives_redirects_and_changes_no_access(site) -> None:
+    path = f"/photos/{await site.publish(owner='ada', folder='Smith')}"
+    private = f"/photos/{await site.publish(owner='ada', folder='Jones', private='true')}"
+    ada = await site.key.token("ada")
+    _, guest = await site.key.share("ada", "Jones", view="guest")
+    signed_url = urls(await ada.json(path))["2048"]
+    shared_url = urls((await guest.json("/photos"))["items"][0])["640"]
+    download = urlencode({"download": "Señal 海 & 1+1 #2 100%"})
+
+    for url, expected in (
+        (f"{path}/2048?{download}", "watermarked"),
+        (f"{path}/w2000.webp?{download}", "watermarked"),
+        (f"{signed_url}&{download}", "clean"),
+        (f"{shared_url}&{download}", "clean"),
+    ):
+        assert await site.seen_by(site.visitor, url) == expected
+        async with site.visitor.request("GET", url) as response:
+            assert response.content_disposition.type == "attachment"
+            extension = {"image/jpeg": "jpg", "image/webp": "webp"}[response.content_type]
+            assert response.content_disposition.filename == f"Señal 海 & 1+1 #2 100%.{extension}"
+    assert await site.seen_by(site.visitor, f"{private}/640?{download}") == 403
+    assert await site.seen_by(site.visitor, f"{path}/original?{download}") == 401
+    async with site.visitor.request("GET", f"{path}/2048?download") as response:
+        assert response.content_disposition.type == "attachment"
+        assert response.content_disposition.filename.startswith("photo-2048-watermarked.")
 
 
 async def test_only_callers_who_may_read_the_photo_get_it_clean(site) -> None:

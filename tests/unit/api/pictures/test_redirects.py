@@ -26,8 +26,10 @@ class Links:
 
     origin: str = "https://storage.example"
 
-    async def link(self, key: str, *, cors: bool, cache_control: str, **_: str) -> PresignedUrl:
-        url = f"{self.origin}/{key}?{cors=}&{cache_control}"
+    async def link(
+        self, key: str, *, cors: bool, disposition: str, cache_control: str, **_: str
+    ) -> PresignedUrl:
+        url = f"{self.origin}/{key}?{cors=}&{disposition}&{cache_control}"
         return PresignedUrl(url=url, max_age_s=LINK_VALID_S)
 
 
@@ -85,3 +87,13 @@ async def test_cors_requests_get_their_own_url(client: TestClient[Any, Any], wor
         async with client.get(path, headers=headers, allow_redirects=False) as response:
             assert f"{cors=}" in response.headers["Location"]
             assert response.headers["Vary"] == "Sec-Fetch-Mode, Origin"
+
+
+async def test_download_is_named_by_the_storage(client: TestClient[Any, Any], world: World) -> None:
+    photo = await _done(world)
+
+    status, location, cached = await _get(client, f"/photos/{photo.id}/one?download=Harbour")
+
+    assert (status, cached) == (302, "private, max-age=300")
+    assert 'attachment; filename="Harbour.jpg"' in location
+    assert location.endswith("private, max-age=86400")

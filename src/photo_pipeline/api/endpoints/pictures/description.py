@@ -4,12 +4,13 @@ from typing import Final
 
 from photo_pipeline import errors
 from photo_pipeline.api.contract.endpoint import Response
-from photo_pipeline.api.contract.parts import EXAMPLES, PHOTO_ID, header, in_header
+from photo_pipeline.api.contract.parts import EXAMPLES, PHOTO_ID, TEXT, header, in_header, in_query
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints.pictures.caching import VERSIONED_CACHE
 from photo_pipeline.api.endpoints.pictures.sending import IGNORED_PARAMETERS
 from photo_pipeline.domain.values.provenance import TDM_POLICY, TDM_RESERVATION
 from photo_pipeline.runtime.http.cache_policy import PRIVATE_NO_STORE, TAG_HEADERS
+from photo_pipeline.runtime.urls.signed_urls import DOWNLOAD
 from photo_pipeline.storage.blobs import LINK_VALID_S
 
 IMAGE: Final = {"image/*": {"type": "string", "format": "binary"}}
@@ -50,7 +51,8 @@ def file_responses(
     served = {
         **cached,
         "Content-Disposition": header(
-            "The suggested file name. Only the original has the name of the upload.",
+            f"The suggested file name, as an `attachment` with `{DOWNLOAD}`. Only the original has "
+            "the name of the upload.",
             'inline; filename="photo-1280.jpg"',
         ),
         "Accept-Ranges": header("Range requests are supported.", "bytes"),
@@ -104,6 +106,15 @@ CONDITIONAL_HEADERS: Final = (
     in_header("If-Range", "The `ETag` of the file that you have a part of.", _ETAG),
     in_header("If-None-Match", "The `ETag` of your copy.", _ETAG),
     in_header("If-Match", "The `ETag` that the file must have.", _ETAG),
+)
+FILE_PARAMETERS: Final = (
+    in_query(
+        DOWNLOAD,
+        "Make a browser save the file under this name, with the extension of its format. An empty "
+        "value keeps the usual name. You can append it to a signed URL.",
+        {**TEXT, "examples": ["Harbour at dawn"]},
+    ),
+    *CONDITIONAL_HEADERS,
 )
 FILE_ERRORS: Final = (
     errors.MissingBlobError,

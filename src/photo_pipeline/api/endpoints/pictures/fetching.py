@@ -26,6 +26,7 @@ from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.parts import ID, PHOTOS, TEXT, header, in_path, in_query
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.endpoints.pictures import description
+from photo_pipeline.api.endpoints.pictures.attachments import as_attachment, requested_name
 from photo_pipeline.api.endpoints.pictures.caching import (
     OUTDATED_CACHE,
     PLAIN_CACHE,
@@ -162,6 +163,8 @@ async def _send(request: web.Request, file: StoredFile) -> web.StreamResponse:
     cache = purgeable_policy(request, file.cache)
     if cache is not file.cache:
         file = replace(file, cache=cache)
+    if (name := requested_name(request)) is not None:
+        file = as_attachment(file, name)
     return await send_file(request, file)
 
 
@@ -249,7 +252,7 @@ _SIGNED_URL_PARAMETERS: Final = (
 
 API_DOCS[get_original] = EndpointDoc(
     f"Return the uploaded file, unchanged and with its metadata. {_DATES_NOTE}",
-    parameters=(ID, *_SIGNED_URL_PARAMETERS, *description.CONDITIONAL_HEADERS),
+    parameters=(ID, *_SIGNED_URL_PARAMETERS, *description.FILE_PARAMETERS),
     responses=description.file_responses(
         header(
             "Shared caches must not store it, because its metadata may contain the location. "
@@ -287,7 +290,7 @@ API_DOCS[get_rendition] = EndpointDoc(
         in_query(VERSION, "The version from the `url` in the status document.", TEXT),
         in_query(SHARE, "The share's id, in the signed URL of a guest.", TEXT),
         *_SIGNED_URL_PARAMETERS,
-        *description.CONDITIONAL_HEADERS,
+        *description.FILE_PARAMETERS,
     ),
     responses=description.file_responses(
         header(
@@ -297,8 +300,8 @@ API_DOCS[get_rendition] = EndpointDoc(
             f"`{gated_cache(300).header}` with `PHOTO_PURGE_URLS`; `PHOTO_GATED_MAX_AGE_S` sets "
             "that time. A signed URL is cached until it expires, as in "
             f"`{signed_cache(3600).header}`; "
-            "`PHOTO_CACHE_SIGNED_URLS` makes it `public`. A path with percent-encoding or a "
-            "trailing slash is never `public`.",
+            "`PHOTO_CACHE_SIGNED_URLS` makes it `public`. A download, or a path with "
+            "percent-encoding or a trailing slash, is never `public`.",
             VERSIONED_CACHE.header,
         ),
         {**description.IMAGE, CONTENT_TYPE: description.IMAGE["image/*"]},
@@ -329,7 +332,7 @@ API_DOCS[get_thumbnail] = EndpointDoc(
     "Return the smallest rendition of a photo in the trash that is not withheld or held. The "
     "photo's `links.thumbnail` has this URL if there is such a rendition. Whoever may restore the "
     "photo may fetch it, so an owner's token gets only what that owner has deleted.",
-    parameters=(ID, *description.CONDITIONAL_HEADERS),
+    parameters=(ID, *description.FILE_PARAMETERS),
     responses=description.file_responses(
         header("Shared caches must not store it, and browsers revalidate.", PRIVATE_CACHE.header)
     ),
@@ -342,7 +345,7 @@ API_DOCS[get_reviewed_picture] = EndpointDoc(
     parameters=(
         ID,
         in_path("rendition", "`original`, or the rendition's name.", "1280"),
-        *description.CONDITIONAL_HEADERS,
+        *description.FILE_PARAMETERS,
     ),
     responses=description.file_responses(header("Caches must not store it.", REVIEW_CACHE.header)),
     errors=(*description.FILE_ERRORS, errors.UnknownRenditionError, errors.NotModeratedError),

@@ -10,9 +10,11 @@ from dataclasses import dataclass, replace
 from typing import Final
 
 from aiohttp import web
+from yarl import URL
 
 from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures import sizing
+from photo_pipeline.api.endpoints.pictures.attachments import requested_name
 from photo_pipeline.api.endpoints.pictures.caching import (
     PRIVATE_CACHE,
     ByKey,
@@ -48,7 +50,7 @@ from photo_pipeline.domain.views.document import (
 )
 from photo_pipeline.runtime.http.cache_policy import CachePolicy
 from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
-from photo_pipeline.runtime.urls.signed_urls import SIGNATURE
+from photo_pipeline.runtime.urls.signed_urls import DOWNLOAD, SIGNATURE
 
 _MANIFEST_SUFFIX: Final = f".{EXTENSION}"
 
@@ -218,7 +220,10 @@ async def _redirect_visitor(wanted: PictureRequest, photo: Photo) -> None:
     copy = photo.public_copy(wanted.name)
     if copy is not None and await wanted.is_visitor():
         path = f"{wanted.request.app[PUBLIC_URL].path}/photos/{photo.id}/{copy.name}"
-        raise web.HTTPTemporaryRedirect(f"{path}?{VERSION}={version(copy)}")
+        query = {VERSION: version(copy)}
+        if (name := requested_name(wanted.request)) is not None:
+            query[DOWNLOAD] = name
+        raise web.HTTPTemporaryRedirect(URL(path).with_query(query))
 
 
 async def _is_pending_rendition(wanted: PictureRequest, photo: Photo, size: Size) -> bool:

@@ -9,7 +9,7 @@ from aiohttp import web
 
 from photo_pipeline.runtime.http.cache_policy import CachePolicy, tag_response
 from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
-from photo_pipeline.runtime.urls.signed_urls import SIGNATURE
+from photo_pipeline.runtime.urls.signed_urls import DOWNLOAD, SIGNATURE
 
 _CANONICAL_PATH: Final = re.compile(r"/[a-z]+/(?P<id>[\w-]+)/[\w-][\w.-]*", re.ASCII)
 """A canonical path such as ``/photos/ID/NAME``. Ids and names never need percent-encoding."""
@@ -43,12 +43,14 @@ def _ascii_digit(digit: re.Match[str]) -> str:
 
 
 def purgeable_policy(request: web.Request, policy: CachePolicy) -> CachePolicy:
-    """Return *policy*, but private if the path has percent-encoding or a trailing slash.
+    """Return *policy*, but private for a download, percent-encoding or a trailing slash.
 
-    A cache stores each spelling separately, so a purge by URL would miss the others. A redirect
-    to the canonical path would break clients that do not follow redirects, such as curl.
+    A cache stores each spelling and each name of a download separately, so a purge by URL would
+    miss them. A cache that ignores the query would give one visitor's name to everybody.
+
+    A redirect to the canonical path would break clients that do not follow redirects, such as curl.
     """
-    if _CANONICAL_PATH.fullmatch(_last_segments(request)):
+    if _CANONICAL_PATH.fullmatch(_last_segments(request)) and DOWNLOAD not in request.query:
         return policy
     return replace(policy, shared=False, shared_max_age_s=None)
 

@@ -39,6 +39,7 @@ class StoredFile:
     data_mining: str | None = None
     manifest_url: str | None = None  # the URL of its Content Credentials
     by_accept: bool = False  # the Accept header has chosen the format
+    is_attachment: bool = False  # a browser saves the file instead of showing it
     is_stand_in: bool = False  # the file replaces an on-demand size that was not ready in time
     reserved_rendition: str | None = None  # suggested if the file is smaller than requested
     may_redirect: bool = True  # the client may get a link to the storage, which cannot be revoked
@@ -55,7 +56,7 @@ class StoredFile:
 
     @property
     def disposition(self) -> str:
-        return content_disposition("inline", self.name)
+        return content_disposition("attachment" if self.is_attachment else "inline", self.name)
 
     @property
     def headers(self) -> dict[str, str]:

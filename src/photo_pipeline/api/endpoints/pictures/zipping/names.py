@@ -38,7 +38,7 @@ def file_time(photo: Photo) -> datetime:
 
 def zip_name(name: str) -> str:
     """Return *name* as a valid name for the ZIP file itself."""
-    return _sanitize(name if name.lower().endswith(".zip") else f"{name}.zip")
+    return sanitize(name if name.lower().endswith(".zip") else f"{name}.zip")
 
 
 class FileNames:
@@ -55,15 +55,15 @@ class FileNames:
         # Shorten the name until the whole path fits, even with a number appended.
         max_utf16_length = MAX_PATH - _MAX_NUMBER_LENGTH - _utf16_length(parent)
         max_bytes = _MAX_NAME_LENGTH
-        short_name = _sanitize(name, max_bytes)
+        short_name = sanitize(name, max_bytes)
         while max_bytes > _MAX_NUMBER_LENGTH and _utf16_length(short_name) > max_utf16_length:
             max_bytes -= 1
-            short_name = _sanitize(name, max_bytes)
+            short_name = sanitize(name, max_bytes)
         return self._unique(parent, short_name)
 
     def _add_folder(self, folder: str | None) -> str:
         """Return the path of *folder* with a trailing slash, or "" for the root of the ZIP."""
-        parts = [_sanitize(part) for part in (folder or "").split("/") if part]
+        parts = [sanitize(part) for part in (folder or "").split("/") if part]
         while _utf16_length("/".join(parts)) > _MAX_FOLDER_LENGTH:
             parts.pop(0)  # drop the outermost folder
         # Build the path folder by folder. A folder that is in the ZIP already keeps its spelling.
@@ -97,7 +97,7 @@ def _utf16_length(text: str) -> int:
     return len(text.encode("utf-16-le")) // 2
 
 
-def _sanitize(name: str, max_bytes: int = _MAX_NAME_LENGTH) -> str:
+def sanitize(name: str, max_bytes: int = _MAX_NAME_LENGTH) -> str:
     """Make *name* valid on Windows, macOS and Linux, and shorten it to about *max_bytes*."""
     name = _FORBIDDEN.sub("_", normalize("NFC", name)).strip(" ").rstrip(". ")
     short_name = _shorten(name, max_bytes)
