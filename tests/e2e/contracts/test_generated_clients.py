@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator, Iterator
 from importlib import import_module
 from pathlib import Path
 from types import SimpleNamespace
+from typing import Any
 
 import pytest
 from pydantic import BaseModel
@@ -26,6 +27,7 @@ from support.paths import ROOT, SAMPLES
 from support.servers.processes import Fleet, new_space
 
 KEY = make_key()
+VISITOR_KEY = make_key()
 PHOTO = SAMPLES / "photographer-gray.jpg"
 TYPESCRIPT = ROOT / "tests" / "typescript"
 
@@ -38,10 +40,11 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @pytest.fixture(scope="module")
 async def url(servers: EmbeddedServers, folder: Path) -> AsyncIterator[str]:
     """Run a service whose key may only use the preset ``web``; save its OpenAPI document."""
-    environment = {
-        "PHOTO_API_KEYS": key_line("site", Scope, KEY, KeyLimits("web", None)),
-        "PHOTO_UNDERSTANDING": "tags",
-    }
+    keys = (
+        key_line("site", Scope, KEY, KeyLimits("web", None)),
+        key_line("visitors", {Scope.READ}, VISITOR_KEY, KeyLimits(view="visitor")),
+    )
+    environment = {"PHOTO_API_KEYS": "\n".join(keys), "PHOTO_UNDERSTANDING": "tags"}
     async with Fleet(new_space(servers, folder)) as fleet:
         api = await fleet.start_api("api,workers", environment=environment)
         urllib.request.urlretrieve(f"{api.url}/openapi.json", folder / "openapi.json")  # noqa: S310
@@ -129,19 +132,40 @@ def test_schema_describes_every_detected_fact(photo: StatusDocument) -> None:
     assert undescribed(Detection.model_validate(photo.detection)) == []
 
 
-def test_typescript_client_compiles_and_runs(url: str, folder: Path, photo: StatusDocument) -> None:
+def _run_typescript(program: str, document_url: str, key: str, folder: Path) -> Any:
+    """Compile *program* with the document's types, and return what its ``use`` returns."""
+    urllib.request.urlretrieve(document_url, folder / "openapi.json")  # noqa: S310
     generator = TYPESCRIPT / "node_modules" / ".bin" / "openapi-typescript"
     command = [NODE, generator, "openapi.json", "-o", "api.d.ts"]
     result = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
     assert (result.returncode, result.stderr) == (0, "")  # it has its warnings there
-    shutil.copy(TYPESCRIPT / "usage.ts", folder / "usage.mts")
+    shutil.copy(TYPESCRIPT / program, folder / "usage.mts")
     (folder / "node_modules").symlink_to(ROOT / "node_modules")
     options = ("--strict", "--noEmit", "--target", "es2024", "--module", "preserve")
     node(ROOT / "node_modules/.bin/tsc", *options, "usage.mts", cwd=folder)
-    program = f"import('./usage.mts').then((m) => m.use({url!r}, {KEY!r})).then(JSON.stringify)"
-    assert json.loads(node("-e", f"{program}.then(console.log)", cwd=folder)) == {
+    url, _ = document_url.split("/openapi.json")
+    call = f"import('./usage.mts').then((m) => m.use({url!r}, {key!r})).then(JSON.stringify)"
+    return json.loads(node("-e", f"{call}.then(console.log)", cwd=folder))
+
+
+def test_typescript_client_compiles_and_runs(
+    url: str, tmp_path: Path, photo: StatusDocument
+) -> None:
+    assert _run_typescript("usage.ts", f"{url}/openapi.json", KEY, tmp_path) == {
         "ids": [photo.id],
         "verdict": photo.detection["sharpness"]["verdict"],
         "bytes": PHOTO.stat().st_size,
         "maxBytes": 1000,
     }
+
+
+@pytest.mark.usefixtures("photo")
+def test_typescript_client_for_visitors_has_true_types(url: str, tmp_path: Path) -> None:
+    document_url = f"{url}/openapi.json?view=visitor"
+
+    result = _run_typescript("visitor.ts", document_url, VISITOR_KEY, tmp_path)
+
+    document = json.loads((tmp_path / "openapi.json").read_text())
+    described = document["components"]["schemas"]["VisitorPhoto"]
+    assert set(described["required"]) < set(result["fields"]) <= set(described["properties"])
+    assert result["disposition"].startswith('attachment; filename="Harbour.')

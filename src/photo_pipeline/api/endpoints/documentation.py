@@ -5,7 +5,7 @@ All files of Swagger UI come from the package, so that browsers contact no other
 
 import asyncio
 from dataclasses import replace
-from functools import cache
+from functools import cache, partial
 from pathlib import PurePosixPath
 from typing import Final
 
@@ -16,6 +16,7 @@ from photo_pipeline.api.access.rules import PUBLIC
 from photo_pipeline.api.contract.asyncapi.document import asyncapi_document
 from photo_pipeline.api.contract.endpoint import Endpoint
 from photo_pipeline.api.contract.openapi.document import openapi_document
+from photo_pipeline.api.contract.openapi.visitor_document import visitor_document
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.http.static_files import (
     IMMUTABLE,
@@ -26,7 +27,10 @@ from photo_pipeline.api.http.static_files import (
     read_file,
 )
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.api.services.search.photo_query import PhotoTerms
+from photo_pipeline.api.services.search.visitor_search import VISITOR_TERMS, ViewQuery
 from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
+from photo_pipeline.runtime.http.validation import read_query
 
 CSP: Final = page_policy(
     styles="'self' 'unsafe-inline'",  # Swagger UI sets style attributes
@@ -69,9 +73,12 @@ async def get_docs_asset(request: web.Request) -> web.StreamResponse:
 async def get_openapi(request: web.Request) -> web.StreamResponse:
     public_url = request.app[PUBLIC_URL]
     with_keys = request.app[ACCESS].enabled
-    document = await asyncio.to_thread(
-        openapi_document, all_endpoints(), public_url, with_keys=with_keys
-    )
+    if read_query(request, ViewQuery).view:
+        refused_terms = frozenset(PhotoTerms.model_fields) - VISITOR_TERMS
+        describe = partial(visitor_document, all_endpoints(), refused_terms)
+    else:
+        describe = partial(openapi_document, all_endpoints())
+    document = await asyncio.to_thread(describe, public_url, with_keys=with_keys)
     return file_response(request, document.encode(), "application/json", REVALIDATE)
 
 

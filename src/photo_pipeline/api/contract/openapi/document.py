@@ -2,6 +2,7 @@
 
 import json
 from collections import defaultdict
+from collections.abc import Sequence
 from functools import cache
 from typing import Final
 
@@ -36,6 +37,8 @@ Times are RFC 3339 in UTC. Widths and heights are pixels as displayed.
 - Errors are problem details (RFC 9457). \
 Rely on `code`, which is stable; `detail` is a human-readable message. \
 With `503`, `Retry-After` says when to try again.
+- [/openapi.json?view=visitor](/openapi.json?view=visitor) describes only what a key with \
+`view=visitor` may call and gets.
 - [/asyncapi.json](/asyncapi.json) describes the messages on RabbitMQ and WebSockets.
 
 Every endpoint may also return:
@@ -44,6 +47,15 @@ Every endpoint may also return:
 | --- | --- | --- |
 {_COMMON_ERROR_ROWS}
 """
+
+_TAGS: Final = (
+    {"name": parts.PHOTOS, "description": "Photos, their status and their files."},
+    {"name": parts.OWNERS, "description": "The users of your platform."},
+    {"name": parts.STREAM, "description": "Changes of photos, as they happen."},
+    {"name": parts.SESSION, "description": "Browser sessions, created with an API key."},
+    {"name": parts.OPERATION, "description": "Queues and dead letters."},
+    {"name": parts.PROBES, "description": "Health and metrics of the process."},
+)
 
 # The calls that the ``notify`` role makes.
 _WEBHOOK_HEADERS: Final = (
@@ -85,6 +97,17 @@ def openapi_document(
     endpoints: tuple[Endpoint, ...], public_url: PublicUrl = UNKNOWN, *, with_keys: bool = False
 ) -> str:
     """Return the document as JSON. *with_keys* says whether the API requires keys."""
+    document = describe_endpoints(endpoints, public_url, with_keys=with_keys)
+    document["webhooks"] = _WEBHOOKS
+    with_models = with_schemas(document, StatusEvent, VisitorPhoto, generator=ClientSchema)
+    return json.dumps(with_models, ensure_ascii=False)
+
+
+def describe_endpoints(
+    endpoints: Sequence[Endpoint], public_url: PublicUrl, *, with_keys: bool
+) -> Json:
+    """Return a document that still has model classes where their schemas belong."""
+    used_tags = {endpoint.tag for endpoint in endpoints}
     paths: defaultdict[str, Json] = defaultdict(dict)
     for endpoint in endpoints:
         if endpoint.tag:
@@ -102,21 +125,12 @@ def openapi_document(
         },
         "servers": _servers(public_url),
         "security": [],  # no global requirement, but linters expect the field
-        "tags": [
-            {"name": parts.PHOTOS, "description": "Photos, their status and their files."},
-            {"name": parts.OWNERS, "description": "The users of your platform."},
-            {"name": parts.STREAM, "description": "Changes of photos, as they happen."},
-            {"name": parts.SESSION, "description": "Browser sessions, created with an API key."},
-            {"name": parts.OPERATION, "description": "Queues and dead letters."},
-            {"name": parts.PROBES, "description": "Health and metrics of the process."},
-        ],
+        "tags": [tag for tag in _TAGS if tag["name"] in used_tags],
         "paths": paths,
-        "webhooks": _WEBHOOKS,
     }
     if with_keys:
         document["components"] = {"securitySchemes": SECURITY_SCHEMES}
-    with_models = with_schemas(document, StatusEvent, VisitorPhoto, generator=ClientSchema)
-    return json.dumps(with_models, ensure_ascii=False)
+    return document
 
 
 def _servers(public_url: PublicUrl) -> list[Json]:

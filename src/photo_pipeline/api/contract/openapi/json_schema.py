@@ -6,6 +6,8 @@ from typing import Any, Final, override
 from pydantic.json_schema import GenerateJsonSchema, JsonSchemaValue
 from pydantic_core import core_schema
 
+from photo_pipeline.domain.views.visitor import VisitorPhoto
+
 DEFAULT: Final = "x-default"
 """Replaces ``default``, which code generators misread. openapi-typescript makes such a field
 required, and openapi-python-client always sends it, even where it conflicts with other fields."""
@@ -52,6 +54,25 @@ class ClientSchema(GenerateJsonSchema):
         json_schema = super().default_schema(schema)
         if (default := json_schema.pop("default", None)) is not None:
             json_schema[DEFAULT] = default
+        return json_schema
+
+
+class VisitorSchema(ClientSchema):
+    """The schemas for a visitor's key, which say more exactly what a photo has."""
+
+    @override
+    def model_schema(self, schema: core_schema.ModelSchema) -> JsonSchemaValue:
+        """Require the fields that a photo always has. The others are missing instead of null."""
+        json_schema = super().model_schema(schema)
+        if schema["cls"] is not VisitorPhoto:
+            return json_schema
+        fields = VisitorPhoto.model_fields
+        json_schema["required"] = [name for name in fields if fields[name].exclude_if is None]
+        for name, described in json_schema["properties"].items():
+            exclude_if = fields[name].exclude_if
+            if exclude_if and exclude_if(None) and "anyOf" in described:
+                options = [each for each in described.pop("anyOf") if each != {"type": "null"}]
+                described.update(self.get_flattened_anyof(options))
         return json_schema
 
 
