@@ -139,6 +139,10 @@ DATA_MINING_MEANS: Final = (
 )
 
 BY_MEANS: Final = "The key or person that made the change. Missing without access control."
+IS_UNDO_MEANS: Final = (
+    "True if this is no new decision, but an undo that has brought back an earlier one. Missing "
+    "otherwise."
+)
 KEY_ID_MEANS: Final = "The id of that key: the first 8 digits of its SHA-256."
 BY_OWNER_MEANS: Final = "Whether the owner acted, with a token that this key had issued."
 JOB_MEANS: Final = "The id of the job that made the change."
@@ -249,6 +253,7 @@ class TimelineDocument(_Document, frozen=True):
     job: JobId | None = Field(default=None, description=JOB_MEANS)
     reason: str | None = Field(default=None, description="The reason for a decision or a report.")
     statement: str | None = Field(default=None, description="A decision's statement for the owner.")
+    is_undo: bool = Field(default=False, exclude_if=is_empty, description=IS_UNDO_MEANS)
 
     @model_serializer(mode="wrap")
     def _without_nulls(self, serialize: SerializerFunctionWrapHandler) -> dict[str, Any]:
@@ -298,6 +303,12 @@ class StatusDocument(_Document, frozen=True):
     preset: str = Field(description="The name of the preset.")
     preset_version: str = Field(description=VERSION_MEANS)
     private: bool = Field(default=False, description=PRIVATE_MEANS)
+    private_by_owner: bool = Field(
+        default=False,
+        exclude_if=is_empty,
+        description="True if only its owner has made the photo private, so that the owner's token "
+        "can publish it. Missing otherwise.",
+    )
     hidden_from_guests: bool = Field(
         default=False,
         exclude_if=is_empty,
