@@ -37,10 +37,10 @@ class RealPhotos(MongoPhotos):
             return await super().remove(photo_id)
 
     async def _update(
-        self, photo_id: str, run: int, changes: Sequence[Change], *more: Photo | None
+        self, photo_id: str, run: int, changes: Sequence[Change], last_read: Photo | None
     ) -> Applied:
         with self._injector.effect(" + ".join(change.entry.type for change in changes)):
-            result = await super()._update(photo_id, run, changes, *more)
+            result = await super()._update(photo_id, run, changes, last_read)
         if result.applied:
             self.purges += [(photo_id, change.purge) for change in changes if change.purge]
         return result

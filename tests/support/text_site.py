@@ -144,8 +144,8 @@ class TextSite:
         photos = self.world.photos
         apply = photos.apply
 
-        async def apply_and_note(*arguments: Any) -> Any:
-            result = await apply(*arguments)
+        async def apply_and_note(*arguments: Any, **options: Any) -> Any:
+            result = await apply(*arguments, **options)
             states.append(result.photo)
             return result
 

@@ -35,6 +35,7 @@ class Attempt:
     detection: PendingDetection
     is_replacement: bool = False  # the run processes a candidate to replace the original
     owner: str | None = None  # known once the status document was read
+    last_read: Photo | None = None  # the status document, as the store has last returned it
     current: WorkMessage = field(init=False)
     began: float = field(init=False)  # monotonic start of the latest stage, for the metrics
     result: AttemptResult = AttemptResult.REPEATED

@@ -26,6 +26,7 @@ class Recorder:
     async def read(self, attempt: Attempt) -> Photo:
         """Return the photo as its stages see it, and note whether the run replaces its original."""
         photo = await self.photos.get(attempt.message.photo_id)
+        attempt.last_read = photo
         run = attempt.message.run
         attempt.is_replacement = photo.replacement is not None and photo.replacement.run == run
         return _seen_by(attempt, photo)
@@ -39,7 +40,10 @@ class Recorder:
     async def record(self, attempt: Attempt, *changes: Change) -> Applied:
         """Make *changes* in one update, and publish one message that announces them."""
         message = attempt.message
-        result = await self.photos.apply(message.photo_id, message.run, *changes)
+        result = await self.photos.apply(
+            message.photo_id, message.run, *changes, last_read=attempt.last_read
+        )
+        attempt.last_read = result.photo
         if result.applied:
             revision_before = result.photo.revision - len(changes)
             events = status_events(result.photo, revision_before)

@@ -140,7 +140,7 @@ async def test_results_that_cannot_be_stored_are_recomputed(
     }[what]
     works = getattr(target, method)
 
-    async def fail(*_: object) -> None:
+    async def fail(*_: object, **__: object) -> None:
         setattr(target, method, works)
         raise error
 

@@ -121,6 +121,26 @@ async def test_a_photo_is_done_wherever_its_worker_dies(after: bool, fused: bool
 
 @FUSED
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
+async def test_a_photo_is_public_only_with_its_time_wherever_its_worker_dies(
+    after: bool, fused: bool | str
+) -> None:
+    for n in range(1, await _effects({}, fused=fused) + 1):
+        world, photo = World(FaultInjector(n, after=after), fused=fused), make_photo()
+        await world.accept(photo)
+        times = set()
+        is_settled = True
+        while queues := [each for each in world.publisher.queues.items() if each[1]]:
+            stage, queue = queues[0]
+            if is_settled := await world.deliver(stage, queue[0], redelivered=not is_settled):
+                queue.popleft()
+            stored = await world.photos.get(photo.id)
+            assert stored.public == (stored.published_at is not None), world.injector.names
+            times.add(stored.published_at)
+        assert len(times - {None}) == 1, world.injector.names
+
+
+@FUSED
+@pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 async def test_a_failure_is_published_wherever_its_worker_dies(
     after: bool, fused: bool | str
 ) -> None:
