@@ -7,6 +7,7 @@ starts their runs.
 import asyncio
 import sys
 from collections.abc import Sequence
+from copy import replace
 from dataclasses import dataclass
 from typing import Final
 
@@ -14,7 +15,7 @@ from photo_pipeline.backup.recovery.files import read_original
 from photo_pipeline.backup.recovery.records import RecordRecovery
 from photo_pipeline.backup.recovery.repeating import recreated
 from photo_pipeline.domain.photo import Photo, utc_now
-from photo_pipeline.domain.presets.preset import Preset
+from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.presets.restrictions import added_restrictions
 from photo_pipeline.domain.rules.removal.blocklist import BasicHashes
 from photo_pipeline.domain.rules.removal.recovery_records import (
@@ -168,7 +169,11 @@ class DocumentRecovery:
             photo = with_edit(photo, stored.edit, focal_point=None, at=stored.at)
             if await self._has_lost_cover(stored, history):
                 photo = held_as_uncovered(photo, stored.at)
-        return recreated(photo)
+        photo = recreated(photo)
+        if (record and record.private) or chosen.preset.serve is Serve.SIGNED:
+            return photo
+        # It has probably been public, and must not lead the feed when it is public again.
+        return replace(photo, published_at=photo.created_at)
 
     async def _has_lost_cover(self, stored: StoredEdit, history: Sequence[RecoveryRecord]) -> bool:
         """Return whether the *stored* edit needs an approval, which its file does not say."""

@@ -437,6 +437,8 @@ class RecordRecovery:
             label = await label_to_hold(photo, stores.blocklist)
             return repeating.repeated_restriction(photo, record, planned, label)
 
+        if details.published_at:
+            await self.sources.note_publication(record.subject, details.published_at)
         result = await update_even_in_trash(stores.photos, record.subject, decide)
         if not result.applied:
             await stores.purges.add(record.subject, record.at)

@@ -112,6 +112,7 @@ class RecoveryRecordDetails(BaseModel, frozen=True, extra="ignore"):
     held_beyond_reports: bool = False  # dismissing its reports would not have released it
     private: bool | None = None  # stored records may lack it
     private_by_owner: bool = False
+    published_at: datetime | None = None  # stored records may lack it
     photo_ids: tuple[str, ...] = ()
     storage_id: str | None = None
 
@@ -213,6 +214,7 @@ def _restriction_of(photo: Photo, at: datetime) -> RecoveryRecord:
         private=photo.private,
         private_by_owner=photo.private_by_owner,
         claims=hiding_claims(photo) if photo.private else None,
+        published_at=photo.published_at,
     )
     return RecoveryRecord(
         subject=photo.id, kind=RecoveryRecordKind.RESTRICTED, at=at, details=details
