@@ -41,6 +41,7 @@ class Meter:
 
     async def cost_ms(self, caller: Caller, path: str) -> float:
         self.photos._summaries._cache.clear()
+        self.photos._summaries._visitors_cache.clear()
         self.recent._entries.clear()
         begin = self._cpu_ms()
         async with caller.request("GET", path, raise_for_status=True) as response:

@@ -86,3 +86,22 @@ async def test_requests_during_a_search_share_the_next_one() -> None:
     assert results == [1] + [2] * 8
     counter.now += 0.01
     assert await recent.share("a", counter.find) == 3
+
+
+async def test_requests_during_a_search_share_the_outage_of_the_next_one() -> None:
+    counter = Counter(seconds=5)
+    recent = RecentResponses(counter.clock)
+
+    async def time_out() -> None:
+        await counter.find()
+        raise StoreUnavailableError
+
+    async def later() -> None:
+        counter.now += 0.01
+        with pytest.raises(StoreUnavailableError):
+            await recent.share("a", time_out)
+
+    await asyncio.gather(*(later() for _ in range(9)))
+    assert counter.calls == 2
+    counter.now += 0.01
+    assert await recent.share("a", counter.find) == 3

@@ -27,6 +27,11 @@ class _Entry:
     valid_until: float = 0.0
     lock: asyncio.Lock = field(default_factory=asyncio.Lock)
 
+    def result(self) -> Any:
+        if self.error:
+            raise self.error.with_traceback(None)
+        return self.value
+
 
 class RecentResponses:
     """An LRU cache of query results, with separate entries for each owner."""
@@ -47,29 +52,25 @@ class RecentResponses:
         async with entry.lock:
             if self._clock() >= entry.valid_until:
                 await self._refresh(entry, find)
-            if entry.error:
-                raise entry.error.with_traceback(None)
-            value: T = entry.value
+            value: T = entry.result()
             return value
 
     async def share[T](self, key: Hashable, find: Callable[[], Awaitable[T]]) -> T:
         """Return the result of a call of *find* that starts after this request has arrived.
 
         Requests that arrive during a call share the next call, because the current one may be
-        stale.
+        stale. They also share its RetryableError, or each would wait for a timeout of its own.
         """
         requested_at = self._clock()
         entry = self._shared.setdefault((current_owner(), key), _Entry())
         async with entry.lock:
             if entry.began_at < requested_at:
-                began_at = self._clock()
-                entry.value = await find()
-                entry.began_at = began_at
-            value: T = entry.value
+                await self._refresh(entry, find)
+            value: T = entry.result()
             return value
 
     async def _refresh(self, entry: _Entry, find: Callable[[], Awaitable[object]]) -> None:
-        """Store the result or the RetryableError of *find* in *entry*, and set its expiry."""
+        """Store the result or the RetryableError of *find* in *entry*, with its times."""
         began_at = self._clock()
         try:
             entry.value = await find()
@@ -79,4 +80,5 @@ class RecentResponses:
         ended_at = self._clock()
         factor = 1 if entry.error else TTL_FACTOR
         ttl_s = max(MIN_TTL_S, factor * (ended_at - began_at))
+        entry.began_at = began_at
         entry.valid_until = ended_at + ttl_s

@@ -107,16 +107,28 @@ async def list_photos(request: web.Request) -> web.Response:
     selection = replace(selection_of(query, services), share=caller_of(request).share)
     if query.about is not None:
         return await _list_best_matches(request, query, selection)
-    photos = services.stores.photos
-    selection = _ordered(selection, query)
-    page = await _search(photos, selection, query, public_url_for(request))
+    url = public_url_for(request)
+    read = partial(_read_page, services, query, _ordered(selection, query), url)
+    if query.for_visitors:  # many of them ask for the same page at once
+        caller = caller_of(request)
+        reader = caller.name, caller.key_id, caller.share, query.view, url
+        page = await services.recent.share(("visitors' page", reader, request.query_string), read)
+    else:
+        page = await read()
+    return page_response(request, "/photos", page, page.next_cursor)
+
+
+async def _read_page(
+    services: Services, query: ListQuery, selection: Selection, url: PublicUrl
+) -> PhotoPage:
+    page = await _search(services.stores.photos, selection, query, url)
     if query.public:
         page.items = [without_reserved(item) for item in page.items]
     page.withheld_labels = query.withheld()
     page.ambiguous_words = query.ambiguous_words()
     if query.count:
         page.total = await _total(services, query, selection, page)
-    return page_response(request, "/photos", page, page.next_cursor)
+    return page
 
 
 def _ordered(selection: Selection, query: ListQuery) -> Selection:
@@ -149,7 +161,8 @@ async def _total(
     if query.cursor is None and page.next_cursor is None:
         return len(page.items)
     terms = query.model_dump_json(include=set(PhotoTerms.model_fields))
-    return await services.recent.get(("visitors' total", selection.share, terms), count)
+    key = "visitors' total", selection.share, query.view, terms
+    return await services.recent.get(key, count)
 
 
 async def _search(

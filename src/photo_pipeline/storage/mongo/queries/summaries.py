@@ -24,6 +24,7 @@ from photo_pipeline.storage.mongo.queries.photo_indexes import NAME_KEY
 from photo_pipeline.storage.photos import Selection
 
 MAX_KEPT: Final = 500  # summaries, of about 15 kB each
+MAX_KEPT_FOR_VISITORS: Final = 4000  # 80 pages of a public site, with about 9 kB for each photo
 
 _UNUSED_FIELDS: Final = (
     *("timeline", "found", "found_by", "embedded", "text_layers", "texts", "candidate"),
@@ -61,7 +62,6 @@ _READ_FOR_VISITORS: Final = ("camera", "embedded", "text_layers", "texts", NAME_
 _FOR_VISITORS: Final[Document] = {
     **{path: False for path in SUMMARY_FIELDS if path not in _READ_FOR_VISITORS},
     "metadata": False,
-    "stages.detect.facts.labels": False,
 }
 
 
@@ -91,6 +91,7 @@ class Summaries:
         self.database: Database = database.with_options(codec_options=raw)
         self._validate = validate
         self._cache: LRUCache[Hashable, Listed] = LRUCache(MAX_KEPT)
+        self._visitors_cache: LRUCache[Hashable, Listed] = LRUCache(MAX_KEPT_FOR_VISITORS)
 
     async def of(
         self, public_url: PublicUrl, selection: Selection, documents: Sequence[Any]
@@ -106,8 +107,9 @@ class Summaries:
         signer = public_url.signer
         # Plain values, because hashing a dataclass for each photo would slow lists down.
         urls = public_url.text, tuple(signer.secrets), signer.signs_private, signer.expiry()
-        variant = urls, for_visitors, selection.share
-        summaries = [await self._listed(each.raw, variant, make_item) for each in documents]
+        variant = urls, selection.share
+        cache = self._visitors_cache if for_visitors else self._cache
+        summaries = [await self._listed(each.raw, variant, make_item, cache) for each in documents]
         return [each for each in summaries if each]
 
     async def _listed(
@@ -115,9 +117,10 @@ class Summaries:
         encoded: bytes,
         variant: Hashable,
         make_item: Callable[[Photo], PhotoSummary | VisitorPhoto],
+        cache: LRUCache[Hashable, Listed],
     ) -> Listed | None:
         cache_key = sha256(encoded).digest(), variant
-        if cached := self._cache.get(cache_key):
+        if cached := cache.get(cache_key):
             return cached
         document = bson.decode(encoded, self._options)
         if VERSION not in document.get("preset", ()):
@@ -131,5 +134,5 @@ class Summaries:
         name_key = document.get(NAME_KEY, "") if shows_filename(photo) else ""
         listed = Listed(photo.sort_key, make_item(photo), name_key)
         if not can_expire:
-            self._cache[cache_key] = listed
+            cache[cache_key] = listed
         return listed
