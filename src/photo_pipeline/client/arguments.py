@@ -51,6 +51,7 @@ class Terms(TrashTerms, total=False):
     keyword: Values
     filename: Values
     rating: int | Sequence[int]
+    orientation: Values
     folder: Values
     outdated: bool
     status: Values
@@ -64,7 +65,7 @@ class Terms(TrashTerms, total=False):
     hidden_by_job: str
     taken_from: date | str
     taken_to: date | str
-    order: Literal["newest", "oldest", "taken", "taken_asc", "filename"]
+    order: Literal["newest", "oldest", "published", "taken", "taken_asc", "filename"]
 
 
 class FixedFields(TypedDict, total=False):
@@ -75,6 +76,7 @@ class FixedFields(TypedDict, total=False):
     creator: str
     credit: str
     copyright: str
+    licence: str
     usage_terms: str
     private: bool
 
@@ -132,6 +134,7 @@ class Changes(TypedDict, total=False):
     creator: str | None
     credit: str | None
     copyright: str | None
+    licence: str | None
     usage_terms: str | None
     taken_at: datetime | str | None
     folder: str | None

@@ -63,6 +63,11 @@ class Caller:
         return self.limits.view is not None
 
     @property
+    def shows_owners(self) -> bool:
+        """Whether the view for visitors has the owner of each photo."""
+        return self.limits.owners is not None
+
+    @property
     def owner(self) -> str | None:
         return self.end_user.owner if self.end_user else None
 

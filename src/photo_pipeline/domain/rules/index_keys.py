@@ -8,7 +8,7 @@ CPU time per upload.
 """
 
 import unicodedata
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from enum import Flag, auto
 from hashlib import sha256
@@ -17,15 +17,18 @@ from typing import Any, Final
 
 from photo_pipeline.domain.presets.stored import renditions_to_blur
 from photo_pipeline.domain.values.search.folding import fold
+from photo_pipeline.domain.values.search.orientation import orientation_of
 from photo_pipeline.domain.values.search.words import index_words
 from photo_pipeline.domain.values.texts.fields import RATING, SEARCHED_DETAILS, SEPARATOR
 from photo_pipeline.runtime.text.direction import LTR_MARK, MARKED_NUMBER
 
 PRESET: Final = "preset"
+SIZE: Final = "size"
+"""This source has two fields, ``width`` and ``height``. Every change sets both, or neither."""
 SOURCES: Final = (
     *("filename", "folder", PRESET, "headline", "caption", "keywords"),
     *("alt_text", "metadata", "found", "batch"),
-    *("title", "creator", "details", RATING, "edit"),
+    *("title", "creator", "details", RATING, "edit", SIZE),
 )
 """Fields of a status document. Stored documents rely on their order: only append."""
 WORD_SOURCES: Final = frozenset(
@@ -36,7 +39,7 @@ WORD_SOURCES: Final = frozenset(
 UNCHANGED_SOURCES: Final = frozenset({PRESET, "batch"})
 """The keys of these sources are the same in every KEYS_VERSION."""
 
-_KEYS_REVISION: Final = 4
+_KEYS_REVISION: Final = 5
 """Raise this whenever the keys of a photo change. ``reconcile`` then renews the stored keys."""
 KEYS_VERSION: Final = f"!{100 - _KEYS_REVISION}"
 """The first key of each source that has keys. It sorts before every word and every earlier version,
@@ -61,6 +64,7 @@ class ExactKey:
     prefix: str  # one sign, which no other key begins with
     spelling: Callable[[Any], str] = str  # values with the same spelling are equal
     values: Callable[[Any], Iterable[Any]] = lambda stored: [stored]  # those in the source
+    text: str | None = None  # visitors find only the photos of which they may read this text
 
     def __call__(self, value: Any) -> str:
         key = self.prefix + self.spelling(value)
@@ -104,6 +108,10 @@ def with_parents(folder: str) -> Iterator[str]:
     return accumulate(folder.split("/"), "{}/{}".format)  # a, a/b, a/b/c
 
 
+def _unless_erased(filename: str) -> list[str]:
+    return [filename] if filename else []
+
+
 def _preset_names(preset: Mapping[str, Any]) -> list[str]:
     name = preset["name"]
     return [name, f"{name}:{preset['version']}"] if preset.get("version") else [name]
@@ -113,6 +121,10 @@ def _creator_names(creator: str) -> list[str]:
     names = [creator, *creator.split(SEPARATOR)]
     # A query may lack the invisible mark before a phone number.
     return names + [name.replace(LTR_MARK, "") for name in names if MARKED_NUMBER.search(name)]
+
+
+def _orientations(size: tuple[int, int]) -> list[str]:
+    return [orientation_of(*size)] if all(size) else []  # an erased photo has no size
 
 
 def _metadata_values(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[str, str]]:
@@ -137,20 +149,22 @@ def _metadata_values(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[s
 
 folder_key: Final = ExactKey("folder", "/", fold, with_parents)
 batch_key: Final = ExactKey("batch", "@")
-creator_key: Final = ExactKey("creator", "%", _caseless_line, _creator_names)
-filename_key: Final = ExactKey("filename", "&", _caseless, lambda name: [name] if name else [])
+creator_key: Final = ExactKey("creator", "%", _caseless_line, _creator_names, text="creator")
+filename_key: Final = ExactKey("filename", "&", _caseless, _unless_erased, text="filename")
+_KEYWORD_KEY: Final = ExactKey("keywords", "+", _caseless_line, list, text="keywords")
 _PRESET_KEY: Final = ExactKey(PRESET, "#", values=_preset_names)
 _METADATA_KEY: Final = ExactKey("metadata", "=", "\0".join, _metadata_values)
 
 TERMS: Final[Mapping[str, SearchTerm]] = {
-    "preset": SearchTerm(_PRESET_KEY, harmless=True, trash=True),
+    "preset": SearchTerm(_PRESET_KEY, Audience.VISITORS, harmless=True, trash=True),
     "folder": SearchTerm(folder_key),
     "creator": SearchTerm(creator_key, Audience.ALL),
-    "keyword": SearchTerm(ExactKey("keywords", "+", _caseless_line, list), Audience.ALL),
+    "keyword": SearchTerm(_KEYWORD_KEY, Audience.ALL),
     "filename": SearchTerm(filename_key, Audience.GUESTS, at_upload=True),
     "rating": SearchTerm(ExactKey(RATING, "*"), harmless=True),
     "batch": SearchTerm(batch_key, trash=True, at_upload=True),
     "metadata": SearchTerm(_METADATA_KEY),
+    "orientation": SearchTerm(ExactKey(SIZE, "^", str, _orientations), Audience.ALL, harmless=True),
     "q": SearchTerm(audience=Audience.ALL),
     "owner": SearchTerm(audience=Audience.ALL, trash=True),
     "sha256": SearchTerm(trash=True),
@@ -160,7 +174,7 @@ TERMS: Final[Mapping[str, SearchTerm]] = {
         ("from", "to"), SearchTerm(audience=Audience.ALL, harmless=True, trash=True)
     ),
     **dict.fromkeys(
-        ("label", "match", "alt_text", "taken_from", "taken_to", "public"),
+        ("label", "color", "match", "alt_text", "taken_from", "taken_to", "public"),
         SearchTerm(audience=Audience.ALL, harmless=True),
     ),
     **dict.fromkeys(
@@ -168,18 +182,33 @@ TERMS: Final[Mapping[str, SearchTerm]] = {
         SearchTerm(harmless=True, trash=True),
     ),
     **dict.fromkeys(
-        ("outdated", "stage", "error", "fingerprint", "faces", "color", "source", "hidden_by_job"),
+        ("outdated", "stage", "error", "fingerprint", "faces", "source", "hidden_by_job"),
         SearchTerm(harmless=True),
     ),
 }
 """One row for each parameter of ``PhotoTerms``, which parses and describes it."""
 
 EXACT_KEYS: Final = {name: term.key for name, term in TERMS.items() if term.key}
-_SOURCE_BY_PREFIX: Final = {key.prefix: key.source for key in EXACT_KEYS.values()}
+_BY_PREFIX: Final = {key.prefix: key for key in EXACT_KEYS.values()}
+
+
+def source_fields(sources: Collection[str]) -> list[str]:
+    """Return the fields of a status document that the keys of *sources* are made from."""
+    fields = [source for source in sources if source != SIZE]
+    return [*fields, "width", "height"] if SIZE in sources else fields
+
+
+def source_values(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the value of each source among these *fields* of a document or an update."""
+    values = {source: fields[source] for source in SOURCES if source in fields}
+    if "width" in fields:
+        values[SIZE] = fields["width"], fields["height"]
+    return values
 
 
 def keys_of(document: Mapping[str, Any], *, unlimited: bool = False) -> list[list[str]]:
-    return [search_keys(source, document.get(source), unlimited=unlimited) for source in SOURCES]
+    values = source_values(document)
+    return [search_keys(source, values.get(source), unlimited=unlimited) for source in SOURCES]
 
 
 def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str]:
@@ -227,7 +256,11 @@ def _searched_text(source: str, value: Any) -> str:
 
 
 def source_of(key: str) -> str:
-    return _SOURCE_BY_PREFIX[key[0]]
+    return _BY_PREFIX[key[0]].source
+
+
+def text_of(key: str) -> str | None:
+    return _BY_PREFIX[key[0]].text
 
 
 def picture_key(word: str) -> str:

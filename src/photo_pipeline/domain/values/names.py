@@ -18,6 +18,8 @@ OWN_PRESETS: Final = "*"
 
 VISITOR: Final = "visitor"
 """The view of a photo that an application may pass on to anybody."""
+VISITOR_WITH_OWNERS: Final = "visitor with owners"
+"""The view of a key with ``owners=shown``. No request can ask for it."""
 GUEST: Final = "guest"
 """The view of a share that also has private photos, and file names."""
 

@@ -5,6 +5,7 @@ photo stays hidden until somebody adds it here.
 """
 
 from collections.abc import Mapping
+from datetime import datetime
 from typing import Any, Final
 
 from pydantic import Field
@@ -48,6 +49,7 @@ class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
     filename: str | None = _optional(
         "The name of the uploaded file. Only for guests, unless the photo is covered or blurred."
     )
+    owner: str | None = _optional("The id of the owner. Only for a key with `owners=shown`.")
     width: int = Field(description="The width of the edited picture in pixels.")
     height: int = Field(description="The height of the edited picture in pixels.")
     renditions: list[VisitorRendition] = Field(
@@ -64,6 +66,10 @@ class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
     keywords: list[str] = Field(default_factory=list, description="The keywords.")
     creator: str | None = _optional("The photographer.")
     copyright: str | None = _optional("The copyright notice.")
+    credit: str | None = _optional("The credit line.")
+    licence: str | None = _optional("The URL of the licence. It begins with `http` or `https`.")
+    usage_terms: str | None = _optional("The terms of use.")
+    published_at: datetime | None = _optional("When the photo first became public.")
     taken_at: str | None = _optional(document.TAKEN_AT_MEANS)
     tags: list[str] = Field(
         default_factory=list, description="The names of the detected tags, the best first."
@@ -72,7 +78,9 @@ class VisitorPhoto(TolerantModel, frozen=True, extra="ignore"):
     score: float | None = _optional("The similarity, in searches with `about` and similar photos.")
 
 
-def visitor_photo(photo: Photo, public_url: PublicUrl, *, for_guests: bool = False) -> VisitorPhoto:
+def visitor_photo(
+    photo: Photo, public_url: PublicUrl, *, for_guests: bool = False, shows_owner: bool = False
+) -> VisitorPhoto:
     """Return the view of *photo*, which must be ``public``, or shown by a share."""
     served = document.rendition_documents(photo, public_url)
     renditions = [each for each in served if not each.reserved]
@@ -82,6 +90,7 @@ def visitor_photo(photo: Photo, public_url: PublicUrl, *, for_guests: bool = Fal
     fields = {
         "id": photo.id,
         "filename": photo.filename if for_guests and shows_filename(photo) else None,
+        "owner": photo.owner if shows_owner else None,
         "width": photo.width,
         "height": photo.height,
         "renditions": [vars(each) for each in listed],
@@ -89,6 +98,7 @@ def visitor_photo(photo: Photo, public_url: PublicUrl, *, for_guests: bool = Fal
         "picture_version": document.picture_version(photo),
         "placeholder": document.placeholder(photo),
         **visitor_texts(photo),
+        "published_at": photo.published_at,
         "tags": [each["name"] for each in tags],
         "camera": photo.camera,
     }

@@ -60,8 +60,8 @@ WITHOUT_KEY = {
 }
 """Add a new route to one of these three only if it shows a visitor's key nothing internal."""
 REFUSED_TERMS = {
-    *("preset", "outdated", "folder", "batch", "metadata", "stage", "error", "fingerprint"),
-    *("faces", "color", "source", "sha256", "restorable", "hidden_by_job"),
+    *("outdated", "folder", "batch", "metadata", "stage", "error", "fingerprint"),
+    *("faces", "source", "sha256", "restorable", "hidden_by_job"),
     *("deleted_from", "deleted_to", "deleted_by_job", "filename", "rating"),
 }
 
@@ -102,8 +102,9 @@ async def test_every_other_route_refuses_the_key_and_the_term(visitor: Caller, i
 def test_every_term_and_field_is_decided() -> None:
     assert PhotoTerms.model_fields.keys() - VISITOR_TERMS == REFUSED_TERMS
     assert " ".join(VisitorPhoto.model_fields) == (
-        "id filename width height renditions srcset srcset_auto picture_version placeholder "
-        "alt_text title headline caption keywords creator copyright taken_at tags camera score"
+        "id filename owner width height renditions srcset srcset_auto picture_version placeholder "
+        "alt_text title headline caption keywords creator copyright credit licence usage_terms "
+        "published_at taken_at tags camera score"
     )
 
 

@@ -80,6 +80,9 @@ TERMS = {
         "filename=a.JPG", {"filename": "A.jpg"}, {"filename": "a.jpg.png"}, is_personal=True
     ),
     "rating": Term("rating=-1,0", {"rating": 0}, {"rating": None}),
+    "orientation": Term(
+        "orientation=square", {"width": 105, "height": 100}, {"width": 100, "height": 106}
+    ),
     "folder": Term("folder=1890", {"folder": "1890/a"}, {"folder": "1890s"}, is_personal=True),
     "metadata": Term(
         "metadata.order=7", {"metadata": {"order": 7}}, {"metadata": {"row": 7}}, is_personal=True
@@ -224,3 +227,9 @@ def test_erasure_removes_exactly_the_personal_terms() -> None:
     for name, term in (TERMS | DELETION_TERMS).items():
         is_erased = erased_terms(term.in_job) != term.in_job
         assert is_erased == term.is_personal, f"{name}: see `harmless` in its row"
+
+
+def test_each_public_term_about_a_text_names_that_text() -> None:
+    for name, key in index_keys.EXACT_KEYS.items():
+        if index_keys.TERMS[name].audience and key.source in index_keys.WORD_SOURCES:
+            assert key.text, f"{name} would find the texts that visitors may not read"

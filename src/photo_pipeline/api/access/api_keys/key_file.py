@@ -10,7 +10,7 @@ from typing import Final
 
 import structlog
 
-from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
+from photo_pipeline.api.access.api_keys.key_limits import SHOWN, KeyLimits
 from photo_pipeline.api.access.api_keys.keys import (
     ApiKey,
     Keyring,
@@ -86,6 +86,7 @@ def print_new_key(
     preset: str | None = None,
     max_per_day: int | None = None,
     view: str | None = None,
+    show_owners: bool = False,
     as_json: bool,
 ) -> int:
     """Print a new key and its line for the key file; return the exit status.
@@ -96,7 +97,8 @@ def print_new_key(
     with reading_setting("--scope"):
         allowed = parse_scopes(scopes)
     try:
-        line = key_line(name, allowed, key, KeyLimits(preset, max_per_day, view))
+        limits = KeyLimits(preset, max_per_day, view, SHOWN if show_owners else None)
+        line = key_line(name, allowed, key, limits)
     except ValueError as error:
         raise SettingsError(str(error)) from None
     if as_json:

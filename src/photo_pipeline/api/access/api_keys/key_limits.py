@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields
+from functools import partial
 from typing import TYPE_CHECKING, Final, Self
 
 from photo_pipeline.domain.values.names import DEFAULT_PRESET, NAME, OWN_PRESETS, VISITOR
@@ -10,18 +11,26 @@ from photo_pipeline.runtime.text.user_input import find_word, parse_word
 if TYPE_CHECKING:  # the command `key` would wait for the import of all presets
     from photo_pipeline.domain.presets.preset import Preset, Presets
 
+SHOWN: Final = "shown"
+
 
 @dataclass(frozen=True, slots=True)
 class KeyLimits:
     """The limits of a key; None means no limit.
 
     ``preset`` is the only preset that the key may use, or OWN_PRESETS. ``max_per_day`` counts
-    photos. With the ``view`` VISITOR, the key reads only what is public.
+    photos. With the ``view`` VISITOR, the key reads only what is public. If ``owners`` is SHOWN,
+    that includes the owner of each photo.
     """
 
     preset: str | None = None
     max_per_day: int | None = None
     view: str | None = None
+    owners: str | None = None
+
+    def __post_init__(self) -> None:
+        if self.owners and not self.view:  # the key would read everything, against its purpose
+            raise ValueError(f"owners={SHOWN} needs view={VISITOR}")
 
     @property
     def default_preset(self) -> str:
@@ -73,17 +82,18 @@ def _parse_count(value: str) -> int:
     return int(value)
 
 
-def _parse_view(value: str) -> str:
+def _parse_only_word(name: str, word: str, value: str) -> str:
     try:
-        return parse_word(value, (VISITOR,))
+        return parse_word(value, (word,))
     except ValueError as error:
-        raise ValueError(f"view {error}") from None
+        raise ValueError(f"{name} {error}") from None
 
 
 _PARSERS: Final[Mapping[str, Callable[[str], str | int]]] = {
     "preset": _parse_preset,
     "max_per_day": _parse_count,
-    "view": _parse_view,
+    "view": partial(_parse_only_word, "view", VISITOR),
+    "owners": partial(_parse_only_word, "owners", SHOWN),
 }
 
 UNLIMITED: Final = KeyLimits()

@@ -25,7 +25,7 @@ _PHOTO: Final = (
     "preset_version metadata alt_text title headline caption taken_at origin data_mining "
     "created_at updated_at finished_at renditions srcset srcset_auto placeholder moderation error "
     "links picture_version focal_point keywords creator copyright restorable_until private public "
-    "rating"
+    "rating published_at"
 )
 _RENDITION: Final = "name stage width height format content_type bytes sha256 url reserved"
 _CHANGE: Final = "type revision at stage attempt error"
@@ -35,8 +35,8 @@ FIELDS: Final[Mapping[str, str]] = {
     "stages detection facts timeline replacement hidden_from_guests",
     "PhotoSummary": f"{_PHOTO} stage labels tags score takedown",
     "VisitorPhoto": "id filename width height renditions srcset srcset_auto picture_version "
-    "placeholder alt_text title headline caption keywords creator copyright taken_at tags camera "
-    "score",
+    "placeholder alt_text title headline caption keywords creator copyright credit licence "
+    "usage_terms published_at taken_at tags camera score",
     "VisitorRendition": "name width height format url",
     "StageDocument": "name status attempts queued_at started_at finished_at wait_ms work_ms error",
     "TimelineDocument": _CHANGE,

@@ -74,7 +74,8 @@ async def _respond_to_visitor(request: web.Request) -> web.Response:
     services = request.app[SERVICES]
     photo = await services.stores.photos.get(request.match_info["id"])
     require_public(photo)
-    view = visitor_photo(photo, request.app[PUBLIC_URL])
+    shows_owner = caller_of(request).shows_owners
+    view = visitor_photo(photo, request.app[PUBLIC_URL], shows_owner=shows_owner)
     # Not the revision, which also counts reports and other changes that visitors do not see.
     etag = sha256(view.model_dump_json().encode()).hexdigest()[:32]
     response = web.Response(status=304) if _is_cached(request, etag) else json_response(view)

@@ -14,6 +14,7 @@ from photo_pipeline.domain.photo import first_id, utc_now
 from photo_pipeline.domain.rules.index_keys import EXACT_KEYS
 from photo_pipeline.domain.values.owners import OwnerId
 from photo_pipeline.domain.values.search.label_rules import withheld_labels
+from photo_pipeline.domain.values.search.orientation import Orientation
 from photo_pipeline.domain.values.search.plurals import other_numbers
 from photo_pipeline.domain.values.search.taken_order import parse_period
 from photo_pipeline.domain.values.search.terms import COLOUR_NAMES, Tag
@@ -237,6 +238,11 @@ class PhotoTerms(BaseModel, extra="forbid"):
         default=(),
         description="Only photos with this `rating`. For at least four stars, send `4,5`.",
     )
+    orientation: validation.Several[Annotated[str, validation.OneOf(Orientation)]] = Field(
+        default=(),
+        description="Only photos whose edited picture has this orientation. It is `square` if its "
+        "sides differ by at most 5 %.",
+    )
     owner: _Exact[OwnerId] = Field(
         default=(), description="Only photos of this owner, compared exactly.", examples=["ada"]
     )
@@ -333,6 +339,10 @@ class PhotoTerms(BaseModel, extra="forbid"):
     def for_visitors(self) -> bool:
         return False
 
+    @property
+    def shows_owners(self) -> bool:
+        return False
+
     def statuses(self) -> tuple[PhotoStatus, ...]:
         """Return the statuses to select. Terms about deletions select only deleted photos."""
         given = tuple(map(PhotoStatus, self.status))
@@ -415,6 +425,7 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
         without_alt_text=bool(query.alt_text),
         public=query.public,
         for_visitors=query.for_visitors,
+        shows_owners=query.shows_owners,
         sha256=tuple(map(str.lower, query.sha256)) or None,
         ids=tuple(map(str.lower, query.id)) or None,
         error=tuple(clean(code).lower().replace("-", "_") for code in query.error) or None,

@@ -10,7 +10,7 @@ from photo_pipeline.api.access.end_users.upload_urls import TOKEN
 from photo_pipeline.api.services.search.photo_query import PhotoTerms, term_name
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.index_keys import TERMS, Audience
-from photo_pipeline.domain.values.names import GUEST, VISITOR
+from photo_pipeline.domain.values.names import GUEST, VISITOR, VISITOR_WITH_OWNERS
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import InvalidQueryError, UnknownPhotoError
 from photo_pipeline.runtime.http.validation import OneOf, parse_query
@@ -45,6 +45,10 @@ class ViewedTerms(ViewQuery, PhotoTerms):
         return self.view == GUEST
 
     @property
+    def shows_owners(self) -> bool:
+        return self.view == VISITOR_WITH_OWNERS
+
+    @property
     def may_use_recent_counts(self) -> bool:
         """Whether a count may come from the cache.
 
@@ -70,7 +74,8 @@ def read_search[Search: ViewedTerms](request: web.Request, model: type[Search]) 
         raise InvalidQueryError(f"{min(refused)}: not with {credential}")
     if audience is Audience.GUESTS:
         return query.model_copy(update={"view": GUEST})
-    return query.model_copy(update={"view": VISITOR, "public": True})
+    view = VISITOR_WITH_OWNERS if caller.shows_owners else VISITOR
+    return query.model_copy(update={"view": view, "public": True})
 
 
 def require_public(photo: Photo) -> None:
