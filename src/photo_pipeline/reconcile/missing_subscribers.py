@@ -2,12 +2,11 @@
 
 import asyncio
 from collections.abc import Mapping
-from contextlib import suppress
 from typing import Final, Never
 
-from photo_pipeline.errors import BrokerUnavailableError, RetryableError
+from photo_pipeline.errors import RetryableError
 from photo_pipeline.pipeline.broker.queue_counts import CountQueues
-from photo_pipeline.runtime.periodic import align_to_tick
+from photo_pipeline.runtime.periodic import align_to_tick, repeat
 
 INTERVAL_S: Final = 5.0
 
@@ -31,12 +30,13 @@ class MissingSubscribers:
             )
 
     async def watch(self) -> Never:
-        while True:
-            await asyncio.sleep(align_to_tick(INTERVAL_S))
-            with suppress(BrokerUnavailableError):  # the check of RabbitMQ reports the outage
-                counts = await self._count_queues(self._queues.values())
-                self._missing = [
-                    subscriber
-                    for subscriber, queue in self._queues.items()
-                    if counts[queue].ready and not counts[queue].consumers
-                ]
+        await asyncio.sleep(align_to_tick(INTERVAL_S))  # the subscribers may still be starting
+        await repeat(self._count, INTERVAL_S)
+
+    async def _count(self) -> None:
+        counts = await self._count_queues(self._queues.values())
+        self._missing = [
+            subscriber
+            for subscriber, queue in self._queues.items()
+            if counts[queue].ready and not counts[queue].consumers
+        ]

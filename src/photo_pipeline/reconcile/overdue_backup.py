@@ -1,10 +1,9 @@
 """Notice that ``photo-pipeline backup`` has stopped working."""
 
-import asyncio
-from contextlib import suppress
 from typing import Final, Never
 
-from photo_pipeline.errors import RetryableError, StoreUnavailableError
+from photo_pipeline.errors import RetryableError
+from photo_pipeline.runtime.periodic import repeat
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.installation.backups import LatestBackup, latest_backup
 
@@ -23,7 +22,7 @@ class OverdueBackup:
             raise RetryableError(f"{self._latest}; run photo-pipeline backup, and read its errors")
 
     async def watch(self) -> Never:
-        while True:
-            with suppress(StoreUnavailableError):  # the check of MongoDB reports the outage
-                self._latest = await latest_backup(self._database)
-            await asyncio.sleep(INTERVAL_S)
+        await repeat(self._read, INTERVAL_S)
+
+    async def _read(self) -> None:
+        self._latest = await latest_backup(self._database)

@@ -2,14 +2,13 @@
 
 import asyncio
 import socket
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Mapping
 from contextlib import AbstractAsyncContextManager, AsyncExitStack, asynccontextmanager
 from functools import partial
-from typing import TYPE_CHECKING, Final, Never, cast
+from typing import TYPE_CHECKING, Final, cast
 
 import structlog
 
-from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.pipeline.broker.consumer import Usable
 from photo_pipeline.pipeline.broker.topology import with_receivers
 from photo_pipeline.pipeline.subscribers import Handle, Subscriber, Tools, load
@@ -22,6 +21,7 @@ from photo_pipeline.roles.resources import Resources
 from photo_pipeline.roles.storages import open_storage
 from photo_pipeline.roles.unconfigured_subscriber import HandleWithoutSetting
 from photo_pipeline.runtime.lifecycle import only_first_error, run_in_background
+from photo_pipeline.runtime.periodic import repeat
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.confirmed_blobs import ROOM_BYTES
 from photo_pipeline.storage.identity.purpose import Purpose
@@ -74,7 +74,8 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
         own_handlers = opened if isinstance(opened, Mapping) else {EVERY_RECEIVER: opened}
         handlers: Mapping[str, Handle]
         if missing_setting is None:
-            recording = _record_periodically(partial(heartbeats.record, name, socket.gethostname()))
+            record = partial(heartbeats.record, name, socket.gethostname())
+            recording = repeat(record, HEARTBEAT_INTERVAL_S)
             await stack.enter_async_context(run_in_background(recording))
             if name == "archive":
                 # Imported only now, because other subscribers do not need the job modules.
@@ -127,16 +128,6 @@ def _make_consumers(
     }
 
 
-async def _record_periodically(record: Callable[[], Awaitable[None]]) -> Never:
-    """Call *record* periodically, so that other processes know that this one is running."""
-    while True:
-        try:
-            await record()
-        except StoreUnavailableError as error:
-            log.debug("subscriber.not_noted", error=error.message)
-        await asyncio.sleep(HEARTBEAT_INTERVAL_S)
-
-
 @asynccontextmanager
 async def _consuming_events(
     resources: Resources,
@@ -169,7 +160,7 @@ async def _consuming_events(
     )
     heartbeats = MongoSubscriberUses(resources.database)
     record = partial(heartbeats.record_receivers, main_queue, list(receiver_queues.values()))
-    recording = _record_periodically(record)
+    recording = repeat(record, HEARTBEAT_INTERVAL_S)
     async with _open_together(distributing, *handling), run_in_background(recording):
         yield
 

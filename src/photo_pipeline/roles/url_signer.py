@@ -4,11 +4,12 @@ import asyncio
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, nullcontext, suppress
 from dataclasses import replace
+from functools import partial
 from typing import Final, Never
 
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.runtime.lifecycle import run_in_background
-from photo_pipeline.runtime.periodic import align_to_tick
+from photo_pipeline.runtime.periodic import repeat
 from photo_pipeline.runtime.settings import AccessSettings
 from photo_pipeline.runtime.urls.signed_urls import Signer
 from photo_pipeline.storage.mongo.client import READINESS_S, Database
@@ -35,15 +36,12 @@ class StoredSecrets:
 
     async def follow(self, database: Database) -> Never:
         """Read the secrets periodically. During an outage, those that were last read stay."""
-        while True:
-            try:
-                secrets = await read_or_create_secrets(database)
-            except StoreUnavailableError:
-                await asyncio.sleep(RETRY_S)
-            else:
-                self._secrets = tuple(each.encode() for each in secrets)
-                self.were_read.set()
-                await asyncio.sleep(align_to_tick(READ_INTERVAL_S))
+        await repeat(partial(self._read, database), READ_INTERVAL_S, retry_s=RETRY_S)
+
+    async def _read(self, database: Database) -> None:
+        secrets = await read_or_create_secrets(database)
+        self._secrets = tuple(each.encode() for each in secrets)
+        self.were_read.set()
 
 
 @asynccontextmanager

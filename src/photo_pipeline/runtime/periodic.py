@@ -10,7 +10,7 @@ import random
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, Never
 
 import structlog
 
@@ -52,13 +52,13 @@ async def run_periodic_tasks(
     async with asyncio.TaskGroup() as group:
         indexing = [group.create_task(_create_indexes(create)) for create in create_indexes]
         for periodic in tasks:
-            group.create_task(_repeat(periodic, stop))
+            group.create_task(_run(periodic, stop))
         await stop.wait()
         for task in indexing:
             task.cancel()
 
 
-async def _repeat(task: PeriodicTask, stop: asyncio.Event) -> None:
+async def _run(task: PeriodicTask, stop: asyncio.Event) -> None:
     while not stop.is_set():
         try:
             if photos := await task.do(stop):
@@ -71,6 +71,26 @@ async def _repeat(task: PeriodicTask, stop: asyncio.Event) -> None:
             # A single invalid document must not end the role, and with it the process.
             log.exception("reconcile.failed", chore=task.name, error=str(error))
         await wait_for_stop(stop, align_to_tick(_with_jitter(task.interval_s)))
+
+
+async def repeat(
+    step: Callable[[], Awaitable[object]], interval_s: float, *, retry_s: float | None = None
+) -> Never:
+    """Call *step* now, and then every *interval_s*, or *retry_s* after a failure, until cancelled.
+
+    An outage is not worth a warning, because the health checks report it. A bug is logged, and does
+    not end the process.
+    """
+    while True:
+        pause_s = retry_s or interval_s
+        try:
+            await step()
+            pause_s = interval_s
+        except RetryableError as error:
+            log.debug("repeat.interrupted", error=error.message)
+        except Exception as error:
+            log.exception("repeat.failed", error=str(error))
+        await asyncio.sleep(align_to_tick(pause_s))
 
 
 def _with_jitter(interval_s: float) -> float:

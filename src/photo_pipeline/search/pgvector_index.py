@@ -1,15 +1,15 @@
 """Rank photos with the index in PostgreSQL. A process keeps no vectors in memory for that."""
 
-import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager, closing, suppress
+from contextlib import asynccontextmanager, closing
 from dataclasses import replace
 from datetime import timedelta
 from typing import Final, Never
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.errors import RetryableError, SearchUnavailableError
+from photo_pipeline.errors import SearchUnavailableError
 from photo_pipeline.runtime.lifecycle import run_in_background
+from photo_pipeline.runtime.periodic import repeat
 from photo_pipeline.search.pgvector_follower import PgvectorFollower, raise_if_foreign
 from photo_pipeline.search.polling import POLL_INTERVAL_S
 from photo_pipeline.search.ranking import Query, Ranking
@@ -101,10 +101,7 @@ class PgvectorIndex:
 
     async def watch(self) -> Never:
         """Notice when PostgreSQL fails and returns, and keep the metrics up to date."""
-        while True:
-            with suppress(RetryableError):
-                await self._refresh_state()
-            await asyncio.sleep(POLL_INTERVAL_S)
+        await repeat(self._refresh_state, POLL_INTERVAL_S)
 
     async def _refresh_state(self) -> IndexState | None:
         """Read the index's state, and update ``size``, ``indexed_until`` and the known outage."""

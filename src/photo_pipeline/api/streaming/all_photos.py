@@ -109,27 +109,24 @@ async def stream_all_photos(
             await asyncio.sleep(0)
     release_permit()
     while True:
-        changes, overflowed = await _waiting_changes(inbox)
+        changes = await _waiting_changes(inbox)
         new_changes = [
             each for each in changes if each.revision > known_revisions.get(each.photo_id, 0)
         ]
         unsent_frames = await frames(new_changes)
         while unsent_frames:
             yield unsent_frames.pop(0)
-        if overflowed:
-            raise ClientTooSlow
 
 
-async def _waiting_changes(inbox: Inbox) -> tuple[list[StatusEvent], bool]:
-    """Wait for changes; return up to _MAX_BATCH of them, and whether the inbox has overflowed."""
-    changes: list[StatusEvent] = []
-    change = await inbox.get()
-    while change is not None:  # None marks an overflow
-        changes.append(change)
-        if inbox.empty() or len(changes) == _MAX_BATCH:
-            return changes, False
-        change = inbox.get_nowait()
-    return changes, True
+async def _waiting_changes(inbox: Inbox) -> list[StatusEvent]:
+    """Wait for changes, and return up to _MAX_BATCH of them."""
+    try:
+        changes = [await inbox.get()]
+    except asyncio.QueueShutDown:
+        raise ClientTooSlow from None
+    while not inbox.empty() and len(changes) < _MAX_BATCH:
+        changes.append(inbox.get_nowait())
+    return changes
 
 
 async def read_snapshot(photos: ScopedPhotos, public_url: PublicUrl) -> FirstFrame:

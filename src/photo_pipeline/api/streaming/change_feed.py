@@ -42,8 +42,8 @@ _MAX_LONG_BACKLOGS: Final = 200_000
 """The limit for the sum of all longer backlogs. A change takes about 1 kB, but the inboxes of one
 owner, and those without an owner, share their changes."""
 
-Inbox = asyncio.Queue[StatusEvent | None]
-"""The changes that wait for one client. None marks an overflow, which ends the stream."""
+type Inbox = asyncio.Queue[StatusEvent]
+"""The changes that wait for one client. It is shut down when it overflows."""
 
 
 class ClientTooSlow(Exception):  # noqa: N818  # not an error: the client resumes
@@ -207,9 +207,7 @@ class ChangeFeed:
             total += backlog
             if backlog > _INBOX_SIZE or total > _MAX_LONG_BACKLOGS:
                 self._remove(inbox, self._lagging[inbox])
-                while not inbox.empty():  # free the memory now; the client resumes with a replay
-                    inbox.get_nowait()
-                inbox.put_nowait(None)
+                inbox.shutdown(immediate=True)  # frees the memory; the client resumes with a replay
 
     def _remove(self, inbox: Inbox, owner: str | None) -> None:
         self._lagging.pop(inbox, None)

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Final
@@ -116,7 +117,7 @@ class _Batch:
     watch: Watch | None
     uploads: asyncio.Semaphore
     downloads: asyncio.Semaphore
-    accepted: asyncio.Queue[tuple[int, Source, client.Uploaded] | None] = field(
+    accepted: asyncio.Queue[tuple[int, Source, client.Uploaded]] = field(
         default_factory=lambda: asyncio.Queue(MAX_ACCEPTED)
     )
     uploaders: int = 0  # the number of upload tasks that still run
@@ -147,13 +148,13 @@ class _Batch:
                 await self._detect_outage(result)
         self.uploaders -= 1
         if not self.uploaders:
-            for _ in range(MAX_FOLLOWED):
-                await self.accepted.put(None)  # each None ends one follower
+            self.accepted.shutdown()
 
     async def _follow_all(self) -> None:
-        while accepted := await self.accepted.get():
-            index, source, uploaded = accepted
-            self._end(index, await self._follow(index, source, uploaded))
+        with suppress(asyncio.QueueShutDown):
+            while True:
+                index, source, uploaded = await self.accepted.get()
+                self._end(index, await self._follow(index, source, uploaded))
 
     def _end(self, index: int, result: SubmitResult) -> None:
         del self.queue.results[index]

@@ -24,7 +24,7 @@ from photo_pipeline.errors import (
     StorageDownError,
     WrongStorageError,
 )
-from photo_pipeline.runtime.periodic import align_to_tick
+from photo_pipeline.runtime.periodic import repeat
 from photo_pipeline.storage.backends import local_folder
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.identity.generation import Generations
@@ -224,17 +224,12 @@ class StorageIdentity:
 
     async def watch(self) -> Never:
         """Compare periodically, to notice when the right volume appears or disappears."""
-        while True:
-            try:
-                with suppress(WrongStorageError):  # the comparison has logged it
-                    await self.refresh()
-                await self._send_heartbeat()
-            except RetryableError as error:
-                log.debug("storage.not_confirmed", error=error.message)
-            except Exception as error:
-                # Nothing else depends on this task, so a bug here must not end the process.
-                log.exception("storage.not_confirmed", error=str(error))
-            await asyncio.sleep(align_to_tick(CHECK_INTERVAL_S))
+        await repeat(self._confirm, CHECK_INTERVAL_S)
+
+    async def _confirm(self) -> None:
+        with suppress(WrongStorageError):  # the comparison has logged it
+            await self.refresh()
+        await self._send_heartbeat()
 
     async def _send_heartbeat(self) -> None:
         """Send a heartbeat if the storage is right, or only waits for a recovery.

@@ -1,14 +1,14 @@
 """Compare the host's clock with MongoDB's, and keep ``clock`` in step with MongoDB."""
 
-import asyncio
 import time
+from functools import partial
 from typing import Final, Never
 
 import pymongo
 import structlog
 
 from photo_pipeline import clock
-from photo_pipeline.errors import StoreUnavailableError
+from photo_pipeline.runtime.periodic import repeat
 from photo_pipeline.storage.mongo.client import Database, mongo_errors
 
 log = structlog.get_logger()
@@ -41,10 +41,4 @@ async def synchronize_clock(database: Database, *, within_s: float | None = None
 
 async def follow_clock(database: Database) -> Never:
     """Synchronize ``clock`` periodically. During an outage, the last correction stays."""
-    while True:
-        try:
-            await synchronize_clock(database)
-        except StoreUnavailableError:
-            await asyncio.sleep(RETRY_S)
-        else:
-            await asyncio.sleep(INTERVAL_S)
+    await repeat(partial(synchronize_clock, database), INTERVAL_S, retry_s=RETRY_S)

@@ -70,9 +70,7 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 async def _take(inbox: Inbox, count: int) -> list[StatusEvent]:
     async with asyncio.timeout(DEADLINE_S):
-        events = [await inbox.get() for _ in range(count)]
-    assert None not in events
-    return [event for event in events if event is not None]
+        return [await inbox.get() for _ in range(count)]
 
 
 def _revisions(events: list[StatusEvent]) -> dict[str, list[int]]:
@@ -216,8 +214,8 @@ async def test_a_slow_client_is_cut_off_and_others_get_everything(
             feed.offer(hint)
             for inbox in (earlier, later):
                 assert _revisions(await _take(inbox, 1)) == {story.id: [revision]}
-        unread = [slow.get_nowait() for _ in range(slow.qsize())]
-    assert unread == [None]
+        with pytest.raises(asyncio.QueueShutDown):
+            slow.get_nowait()
 
 
 def _changes(count: int, owner: str | None = None) -> list[StatusEvent]:
@@ -250,8 +248,10 @@ def test_many_slow_clients_share_a_limit_and_the_slowest_are_cut_off(
         for number, backlog in enumerate((20, 10, 25, 15, 5, 5)):
             inboxes.append(stack.enter_context(_subscribed(feed, f"owner-{number}")))
             feed._deliver(_changes(backlog, f"owner-{number}"))
-        assert [inbox.qsize() for inbox in inboxes] == [1, 10, 1, 15, 5, 5]
-        assert inboxes[0].get_nowait() is inboxes[2].get_nowait() is None
+        assert [inbox.qsize() for inbox in inboxes] == [0, 10, 0, 15, 5, 5]
+        for cut_off in (inboxes[0], inboxes[2]):
+            with pytest.raises(asyncio.QueueShutDown):
+                cut_off.get_nowait()
     assert not feed._lagging
 
 
@@ -269,7 +269,7 @@ async def test_a_burst_of_hints_does_not_cut_off_a_client_that_reads(
     monkeypatch.setattr(change_feed, "_SHORT_BACKLOG", 1)
     monkeypatch.setattr(change_feed, "_INBOX_SIZE", 10)
     stories = [await PhotoLifecycle.begin(photos) for _ in range(20)]
-    read: list[StatusEvent | None] = []
+    read: list[StatusEvent] = []
     with feed.subscribe() as inbox:
 
         async def reader() -> None:
@@ -282,7 +282,7 @@ async def test_a_burst_of_hints_does_not_cut_off_a_client_that_reads(
             for hint in (first, *rest):
                 feed.offer(hint)
         await asyncio.wait_for(reading, DEADLINE_S)
-    assert None not in read
+    assert len(read) == 20 * REVISIONS
 
 
 async def test_without_clients_hints_are_dropped_and_nothing_is_read(

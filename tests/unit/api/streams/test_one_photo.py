@@ -168,7 +168,7 @@ def test_a_future_time_means_now(text: str) -> None:
 
 async def _take(photos: Photos, inbox: Inbox, since: datetime | None) -> list[dict[str, Any]]:
     """Read until the inbox ends."""
-    inbox.put_nowait(None)
+    inbox.shutdown()
     events: list[dict[str, Any]] = []
     try:
         async for message in stream_all_photos(photos, inbox, since):

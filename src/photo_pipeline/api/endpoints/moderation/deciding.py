@@ -197,6 +197,7 @@ async def _give_verdict(request: web.Request, body: ReviewBody, by: str) -> Phot
     actor = replace(caller_of(request).actor, name=by)
 
     async def decide(photo: Photo) -> list[Change]:
+        # This runs again if the photo changes meanwhile, so each of its writes is safe to repeat.
         _require_current_revision(request, photo.existing(), body)
         adds_to_blocklist = body.known and _has_seen_file(request, photo)
         if photo.replaced_at and (adds_to_blocklist or body.ends_rejection):

@@ -3,7 +3,7 @@
 import re
 from collections.abc import Collection, Mapping, Sequence
 from datetime import datetime, timedelta
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, override
 
 from pydantic import BaseModel, BeforeValidator, Field
 from pymongo import ASCENDING, IndexModel
@@ -82,48 +82,55 @@ class StoredToken(BaseModel, frozen=True, populate_by_name=True):
     fixed: Mapping[str, Any] = Field(default_factory=dict)  # photo fields that the issuer has set
 
 
-class MongoTokens:
-    """The tokens of owners, until they expire or are revoked."""
+class _ExpiringRecords[M: BaseModel]:
+    """A collection whose records are kept for *retention* after their ``expires_at``."""
 
-    def __init__(self, database: client.Database) -> None:
-        self._collection = database["tokens"]
+    def __init__(
+        self,
+        collection: client.Collection,
+        model: type[M],
+        by_owner: IndexModel,
+        retention: timedelta = timedelta(),
+    ) -> None:
+        self._collection = collection
+        self._model = model
+        self._by_owner = by_owner
+        self._retention = retention
 
     async def ensure_indexes(self) -> None:
-        await client.expire(self._collection, "expires_at", timedelta())
-        await client.create_indexes(self._collection, [IndexModel("owner")])
+        await client.expire(self._collection, "expires_at", self._retention)
+        await client.create_indexes(self._collection, [self._by_owner])
 
-    async def add(self, token: StoredToken) -> None:
+    async def add(self, record: M) -> None:
         with client.mongo_errors():
-            await self._collection.insert_one(token.model_dump(by_alias=True))
+            await self._collection.insert_one(record.model_dump(by_alias=True))
 
-    async def find(self, digest: str) -> StoredToken | None:
-        """Return a token, or None if it is unknown, expired or revoked."""
-        found = await _find_unexpired(self._collection, digest, "expires_at", timedelta())
-        return None if found is None else StoredToken.model_validate(found)
+    async def find(self, id_: str) -> M | None:
+        """Return a record, or None if it is unknown, expired or removed."""
+        found = await _find_unexpired(self._collection, id_, "expires_at", self._retention)
+        return None if found is None else self._model.model_validate(found)
 
-    async def existing(self, digests: Sequence[str]) -> Mapping[str, bool]:
-        """Return True for each token that ``find`` would return."""
-        return await _existing(self._collection, digests, "expires_at", timedelta())
+    async def existing(self, ids: Sequence[str]) -> Mapping[str, bool]:
+        """Return True for each record that ``find`` would return."""
+        return await _existing(self._collection, ids, "expires_at", self._retention)
 
 
-class MongoShares:
+class MongoTokens(_ExpiringRecords[StoredToken]):
+    """The tokens of owners, by their digests, until they expire or are revoked."""
+
+    def __init__(self, database: client.Database) -> None:
+        super().__init__(database["tokens"], StoredToken, IndexModel("owner"))
+
+
+class MongoShares(_ExpiringRecords[Share]):
     """The shares, until they end."""
 
     def __init__(self, database: client.Database) -> None:
-        self._collection = database[SHARES]
+        super().__init__(database[SHARES], Share, IndexModel("owner"))
 
-    async def ensure_indexes(self) -> None:
-        await client.expire(self._collection, "expires_at", timedelta())
-        await client.create_indexes(self._collection, [IndexModel("owner")])
-
-    async def add(self, share: Share) -> None:
-        with client.mongo_errors():
-            await self._collection.insert_one(share.model_dump(by_alias=True))
-
-    async def find(self, share_id: str) -> Share | None:
-        """Return a share, or None if it is unknown, expired or removed."""
-        found = await client.find_one(self._collection, unexpired_shares([share_id]))
-        return None if found is None else Share.model_validate(found)
+    @override
+    async def find(self, id_: str) -> Share | None:
+        return await super().find(id_) if _SHARE_ID.fullmatch(id_) else None
 
     async def remove(self, share_id: str) -> bool:
         """Remove a share; return whether ``find`` would have returned it."""
@@ -178,60 +185,32 @@ class MongoSessions:
             await self._collection.delete_one({"_id": session})
 
 
-class MongoUploadUrls:
-    """The upload URLs, which are kept for EXPIRED_URL_RETENTION after they expire."""
+class MongoUploadUrls(_ExpiringRecords[StoredUploadUrl]):
+    """The upload URLs, by the ids of their photos."""
 
     def __init__(self, database: client.Database) -> None:
-        self._collection = database["upload_addresses"]
-
-    async def ensure_indexes(self) -> None:
-        await client.expire(self._collection, "expires_at", EXPIRED_URL_RETENTION)
-        has_owner = {"owner": {"$gt": ""}}
-        by_owner = IndexModel("owner", partialFilterExpression=has_owner)
-        await client.create_indexes(self._collection, [by_owner])
-
-    async def add(self, upload_url: StoredUploadUrl) -> None:
-        with client.mongo_errors():
-            await self._collection.insert_one(upload_url.model_dump(by_alias=True))
-
-    async def find(self, photo_id: str) -> StoredUploadUrl | None:
-        """Return the upload URL for the photo *photo_id*, or None if it is unknown or removed."""
-        found = await _find_unexpired(
-            self._collection, photo_id, "expires_at", EXPIRED_URL_RETENTION
-        )
-        return None if found is None else StoredUploadUrl.model_validate(found)
-
-    async def existing(self, photo_ids: Sequence[str]) -> Mapping[str, bool]:
-        """Return True for each upload URL that ``find`` would return."""
-        return await _existing(self._collection, photo_ids, "expires_at", EXPIRED_URL_RETENTION)
+        by_owner = IndexModel("owner", partialFilterExpression={"owner": {"$gt": ""}})
+        collection = database["upload_addresses"]
+        super().__init__(collection, StoredUploadUrl, by_owner, EXPIRED_URL_RETENTION)
 
 
-class MongoDownloads:
-    """The downloads in the collection ``downloads``."""
+class MongoDownloads(_ExpiringRecords[Download]):
+    """The prepared downloads and the download links."""
 
     def __init__(self, database: client.Database) -> None:
-        self._collection = database["downloads"]
+        super().__init__(database["downloads"], Download, IndexModel("owner_hash"))
 
-    async def ensure_indexes(self) -> None:
-        await client.expire(self._collection, "expires_at", timedelta())
-        await client.create_indexes(self._collection, [IndexModel("owner_hash")])
-
-    async def add(self, download: Download) -> None:
-        with client.mongo_errors():
-            await self._collection.insert_one(download.model_dump(by_alias=True))
-        if download.owner_hash and not download.share:
-            own = {"owner_hash": download.owner_hash, "share": None}
+    @override
+    async def add(self, record: Download) -> None:
+        await super().add(record)
+        if record.owner_hash and not record.share:
+            own = {"owner_hash": record.owner_hash, "share": None}
             await client.keep_newest(self._collection, own, "expires_at", MAX_DOWNLOADS_PER_OWNER)
-
-    async def find(self, download_id: str) -> Download | None:
-        found = await _find_unexpired(self._collection, download_id, "expires_at", timedelta())
-        return None if found is None else Download.model_validate(found)
 
     async def note_fetch(self, download_id: str, etag: str) -> None:
         """Add *etag* to the ``fetched_etags`` of a link."""
         update = {"$addToSet": {"fetched_etags": etag}}
-        with client.mongo_errors():
-            await self._collection.update_one({"_id": download_id}, update)
+        await client.update_one(self._collection, {"_id": download_id}, update)
 
 
 async def _find_unexpired(
