@@ -24,6 +24,7 @@ from photo_pipeline.api.contract.parts import NO_STORE, SESSION, header, json_bo
 from photo_pipeline.api.contract.schemas import Json
 from photo_pipeline.api.endpoints import API_DOCS, EndpointDoc
 from photo_pipeline.api.services import SERVICES
+from photo_pipeline.domain.values.texts.licence import WEB_STATEMENT
 from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import BODY_BYTES, read_body
 from photo_pipeline.runtime.omitted_fields import is_empty, is_none
@@ -116,7 +117,7 @@ def _response(request: web.Request, caller: Caller) -> web.Response:
         document.trash_s = settings.store.trash_s
         document.search_by_description = settings.work.understanding == "search"
     if user := caller.end_user:
-        document.fixed = sorted(user.fixed.keys() - {"owner", "preset"})
+        document.fixed = sorted(user.fixed_names - {"owner", "preset", WEB_STATEMENT})
         document = visible(document, user)
     return json_response(document)
 

@@ -36,7 +36,7 @@ TOKEN_BODY_BYTES: Final = 6 * MAX_OWNER_BYTES + 8 * FIELD_BYTES + BODY_BYTES
 FIXED_FIELDS: Final = {*fixed_fields.FIXED_TEXTS, "batch", "metadata", "private"}
 
 
-@with_text_fields(Trait.FIXABLE, lambda _: fixed_fields.FixedText)
+@with_text_fields(Trait.FIXABLE, fixed_fields.fixed_text)
 class TokenBody(BaseModel, frozen=True, extra="forbid"):
     """For whom the token acts, what it may do, and for how long."""
 

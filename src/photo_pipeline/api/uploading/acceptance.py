@@ -121,7 +121,8 @@ async def _build_photo(
     services = arrival.services
     written = file.written
     probed = file.probed
-    is_users_choice = current_end_user() is not None and not form.private_is_fixed
+    user = current_end_user()
+    is_users_choice = user is not None and not form.private_is_fixed
     is_banned = await services.all_stores.owners.is_banned(form.owner)
     if is_banned and PRIVATE in form.used and not form.private:
         form.ignore(PRIVATE, "the owner is banned, so the photo is private")
@@ -141,6 +142,7 @@ async def _build_photo(
         metadata=form.metadata,
         alt_text=form.alt_text,
         texts=form.texts,
+        trusted_texts=user.fixed if user else form.texts,
         sidecar=form.sidecar,
         folder=form.folder or form.folder_of_file,
         owner=form.owner,

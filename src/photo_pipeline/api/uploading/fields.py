@@ -9,12 +9,14 @@ from typing import Any, Final
 
 from pydantic import BaseModel, create_model
 
+from photo_pipeline.domain.presets.metadata import MAX_FIELD
 from photo_pipeline.domain.values import owners
 from photo_pipeline.domain.values.pictures.edit import parse_point
 from photo_pipeline.domain.values.stage import KEYWORDS
 from photo_pipeline.domain.values.texts import capture_time
 from photo_pipeline.domain.values.texts.fields import TAKEN_AT
-from photo_pipeline.domain.values.texts.table import TEXTS, Text, Trait
+from photo_pipeline.domain.values.texts.licence import parse_licence
+from photo_pipeline.domain.values.texts.table import TEXTS, Text, Trait, names_with
 from photo_pipeline.domain.values.uploads import batch
 from photo_pipeline.domain.values.uploads.automatic_fields import AUTOMATIC_FIELDS
 from photo_pipeline.domain.values.uploads.file_names import MAX_FOLDER_LENGTH, plain_folder
@@ -83,7 +85,8 @@ def parse_alt_text(value: str) -> str | None:
 def parse_text(name: str, value: str) -> str:
     """Normalize a text field to one line, as renditions store it; ``keywords`` is a joined list.
 
-    Long text is truncated, like embedded metadata. Raises InvalidRequestError for an invalid time.
+    Long text is truncated, like embedded metadata. Raises InvalidRequestError for an invalid time
+    or URL, and FieldTooLargeError for a URL that would be truncated.
     """
     if name == KEYWORDS:
         separator = ";" if ";" in value else "[,\n]"  # semicolons allow commas within a keyword
@@ -92,9 +95,20 @@ def parse_text(name: str, value: str) -> str:
         if taken_at := capture_time.parse_capture_time(clean(value)):
             return taken_at
         raise InvalidRequestError(f"{TAKEN_AT} {capture_time.EXPECTED}")
+    if name in names_with(Trait.URL):
+        return _parse_url(name, value)
     if name in ("creator", "copyright"):
         return parse_credit(value)
     return one_line(value)
+
+
+def _parse_url(name: str, value: str) -> str:
+    if len(value) > MAX_FIELD:
+        raise FieldTooLargeError(f"{name} is longer than {MAX_FIELD} characters")
+    try:
+        return parse_licence(value)
+    except ValueError as error:
+        raise InvalidRequestError(f"{name} {error}") from None
 
 
 def parse_credit(value: str) -> str:

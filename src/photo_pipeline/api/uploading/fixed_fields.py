@@ -12,7 +12,8 @@ from photo_pipeline.api.uploading.fields import FIELD_BYTES, check_metadata
 from photo_pipeline.api.uploading.form import PRESET, Form
 from photo_pipeline.domain.presets.metadata import MAX_FIELD
 from photo_pipeline.domain.values.texts.fields import SENT
-from photo_pipeline.domain.values.texts.table import Trait, names_with
+from photo_pipeline.domain.values.texts.licence import LICENCE_TEXTS, parse_licence
+from photo_pipeline.domain.values.texts.table import Text, Trait, names_with
 from photo_pipeline.domain.values.uploads.batch import parse_batch
 from photo_pipeline.errors import InvalidRequestError
 from photo_pipeline.imaging.metadata.items import one_line
@@ -43,14 +44,20 @@ def _checked_metadata(metadata: dict[str, Any]) -> dict[str, Any]:
 
 FixedMetadata = Annotated[dict[str, Any], AfterValidator(_checked_metadata)]
 FixedBatch = Annotated[str, AfterValidator(lambda text: parse_batch(text) or "")]
-FixedText = Annotated[
-    Annotated[str, Field(max_length=MAX_FIELD), AfterValidator(one_line)] | None,
-    Field(description='As in `/upload/`. If it is set, even to `""`, the user cannot change it.'),
-]
 FixedPrivate = Annotated[
     bool | None,
     Field(description="As in `/upload/`. If it is set, even to false, the user cannot change it."),
 ]
+
+
+def fixed_text(text: Text) -> Any:
+    """Return the type of the field that fixes *text*."""
+    parse = parse_licence if Trait.URL in text.traits else one_line
+    description = 'As in `/upload/`. If it is set, even to `""`, the user cannot change it.'
+    if text.name in LICENCE_TEXTS:
+        description += " Either of `licence` and `usage_terms` fixes both."
+    value = Annotated[str, Field(max_length=MAX_FIELD), AfterValidator(parse)]
+    return Annotated[value | None, Field(description=description)]
 
 
 def apply_fixed_fields(form: Form) -> None:
@@ -91,10 +98,10 @@ def _apply_fixed_texts(form: Form, user: EndUser) -> None:
     for name in SENT:  # title, caption and so on
         if user.may_write(name):
             continue
-        fixed_text = user.fixed.get(name)
-        sent_text = form.texts.pop(name, fixed_text)
-        if sent_text != fixed_text:
+        fixed_value = user.fixed.get(name)
+        sent_text = form.texts.pop(name, fixed_value)
+        if sent_text != fixed_value:
             form.ignore(name, user.why_ignored(name))
         # Even an empty value overrides the metadata in the file or sidecar.
-        if fixed_text is not None:
-            form.texts[name] = fixed_text
+        if fixed_value is not None:
+            form.texts[name] = fixed_value

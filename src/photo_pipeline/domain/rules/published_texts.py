@@ -24,6 +24,7 @@ from photo_pipeline.domain.values.stage import KEYWORDS, ORIGINAL
 from photo_pipeline.domain.values.texts.camera import EQUIPMENT
 from photo_pipeline.domain.values.texts.fields import DESCRIPTIONS, FIELDS, TAKEN_AT
 from photo_pipeline.domain.values.texts.groups import with_implied
+from photo_pipeline.domain.values.texts.licence import LICENCE
 from photo_pipeline.domain.values.texts.patterns import (
     find_contacts,
     find_words,
@@ -63,7 +64,7 @@ def text_flags(photo: Photo) -> list[Flag]:
     """Return the flags for which the gate of *photo* holds it because of its texts."""
     if not _holds_for_texts(photo.preset):
         return []
-    return _flags([text for _, text in _checked_texts(photo)], [photo.preset])
+    return _flags_of_fields(_checked_texts(photo), photo, [photo.preset])
 
 
 def new_text_flags(photo: Photo, edited: Photo, presets: Iterable[Preset]) -> list[Flag]:
@@ -72,12 +73,22 @@ def new_text_flags(photo: Photo, edited: Photo, presets: Iterable[Preset]) -> li
     if not checking_presets:
         return []
     new_texts = _checked_texts(edited) - _checked_texts(photo)
-    return _flags([text for _, text in new_texts], checking_presets)
+    return _flags_of_fields(new_texts, edited, checking_presets)
+
+
+def flagged_names(photo: Photo, names: Collection[str]) -> tuple[str, ...]:
+    """Return the *names* of the texts for which the gate of *photo* would hold it."""
+    if not _holds_for_texts(photo.preset):
+        return ()
+    texts = [(name, text) for name, text in sorted(_checked_texts(photo)) if name in names]
+    return tuple(
+        name for name, text in texts if _flags_of_fields({(name, text)}, photo, [photo.preset])
+    )
 
 
 def drawn_text_flags(texts: Iterable[str], preset: Preset) -> list[Flag]:
     """Return the flags for which the gate of *preset* holds a watermark with these *texts*."""
-    return _flags(list(texts), [preset]) if _holds_for_texts(preset) else []
+    return _as_flags(_flag_names(list(texts), [preset])) if _holds_for_texts(preset) else []
 
 
 def _holds_for_texts(preset: Preset) -> bool:
@@ -107,15 +118,28 @@ def _further_fields(stages: StoredStages) -> set[str]:
     return {*names, *EQUIPMENT.values()}
 
 
-def _flags(texts: Collection[str], presets: Collection[Preset]) -> list[Flag]:
-    """Return the flags that the lists of the *presets* raise for *texts*."""
+def _flags_of_fields(
+    texts: set[tuple[str, str]], photo: Photo, presets: Collection[Preset]
+) -> list[Flag]:
+    """Return the flags for *texts* of *photo*. A licence that a key has chosen may be any URL."""
+    trusted = {(LICENCE, url) for url in photo.layers.trusted_licences} & texts
+    names = _flag_names([text for _, text in texts - trusted], presets)
+    names |= _flag_names([url for _, url in trusted], presets) - {"url"}
+    return _as_flags(names)
+
+
+def _as_flags(names: Iterable[str]) -> list[Flag]:
+    return [Flag(kind="text", name=name) for name in sorted(names)]
+
+
+def _flag_names(texts: Collection[str], presets: Collection[Preset]) -> set[str]:
+    """Return the names of the flags that the lists of the *presets* raise for *texts*."""
     kinds = {kind for preset in presets for kind in review_text(preset.stages)}
     phrases = {phrase for preset in presets for phrase in review_words(preset.stages)}
     contacts = find_contacts(_as_page(map(without_licence_urls, texts)))
     words = find_words(_as_page(texts), list(phrases))
     names = {match.name for match in contacts} & kinds
-    names |= {match.name for match in words}
-    return [Flag(kind="text", name=name) for name in sorted(names)]
+    return names | {match.name for match in words}
 
 
 def _as_page(texts: Iterable[str]) -> str:

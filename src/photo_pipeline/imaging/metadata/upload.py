@@ -15,6 +15,7 @@ from photo_pipeline.domain.values.texts.fields import (
     TextLayers,
 )
 from photo_pipeline.domain.values.texts.groups import Group, with_implied
+from photo_pipeline.domain.values.texts.licence import LICENCE, WEB_STATEMENT
 from photo_pipeline.imaging.metadata.file_metadata import Metadata, file_blocks, read_blocks
 from photo_pipeline.imaging.metadata.items import as_field
 from photo_pipeline.imaging.metadata.manifests import Manifests, find_manifests
@@ -47,6 +48,7 @@ class UploadMetadata:
             upload=upload_texts,
         )
         texts = layers.resolved
+        texts[WEB_STATEMENT] = texts.get(LICENCE, "")  # search engines read only this one
         groups = with_implied(wanted.keep)
         texts["captured_at"], texts["captured_offset"] = as_exif(texts.get(TAKEN_AT, ""))
         fields = {

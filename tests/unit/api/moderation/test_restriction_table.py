@@ -302,7 +302,7 @@ FIELDS = {
         # All texts that visitors read pass the same check as the caption.
         """private owner edit focal_point alt_text title headline caption keywords creator
         copyright hidden_from_guests""",
-        "credit usage_terms taken_at folder metadata",
+        "credit usage_terms licence taken_at folder metadata",
     ),
     ReviewBody: ("verdict known copies preserve_until", "by reason statement"),
 }

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any, Final, Self
 from pydantic import BaseModel
 
 from photo_pipeline.domain.values.texts.fields import EDITABLE
+from photo_pipeline.domain.values.texts.licence import LICENCE_TEXTS
 
 if TYPE_CHECKING:  # the command `key` would wait for the import of PyMongo
     from photo_pipeline.storage.mongo.access.credentials import StoredToken, StoredUploadUrl
@@ -46,8 +47,14 @@ class EndUser:
             fixed["private"] = url.private
         return cls(None, {**url.texts, **fixed})
 
+    @property
+    def fixed_names(self) -> frozenset[str]:
+        """The fields that the user cannot set. One fixed text about the licence fixes them all."""
+        names = frozenset(self.fixed)
+        return names | LICENCE_TEXTS if names & LICENCE_TEXTS else names
+
     def may_write(self, name: str) -> bool:
-        return name in WRITABLE and name not in self.fixed
+        return name in WRITABLE and name not in self.fixed_names
 
     def why_ignored(self, name: str) -> str:
         credential = "token" if self.owner else "upload URL"

@@ -119,7 +119,9 @@ async def correct_upload(request: web.Request) -> web.Response:
     async def decide(photo: Photo) -> list[Change]:
         nonlocal before, after, outdates_renditions
         before = photo.existing().layers
-        after = before.with_upload(texts, sidecar, fixed=user.fixed if user else ())
+        after = before.with_upload(texts, sidecar, fixed=user.fixed_names if user else ())
+        if user is None:
+            after = after.trusting(texts)
         preset = current_preset(services.plans.presets, photo)
         edit = texts_replaced(photo, after, current_preset=preset, by=by, at=decision_time(photo))
         edit = await text_edits.with_picture_texts(edit, photo, services)
@@ -151,7 +153,8 @@ def _fixed_sidecar_fields(sidecar: Texts | None, user: EndUser | None) -> dict[s
     """Return the fields of *sidecar* that the token of *user* overrides, each with the reason."""
     if not user or not sidecar:
         return {}
-    return {f"{SIDECAR}.{name}": user.why_ignored(name) for name in sidecar if name in user.fixed}
+    names = (name for name in sidecar if name in user.fixed_names)
+    return {f"{SIDECAR}.{name}": user.why_ignored(name) for name in names}
 
 
 def _overridden_by_edits(layers: TextLayers) -> list[str]:

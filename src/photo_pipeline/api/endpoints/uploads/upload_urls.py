@@ -63,7 +63,7 @@ DEFAULT_LIFETIME_S: Final = 3600
 MAX_LIFETIME_S: Final = 86_400  # a web page rarely stays open for more than a day
 
 
-@with_text_fields(Trait.FIXABLE, lambda _: fixed_fields.FixedText)
+@with_text_fields(Trait.FIXABLE, fixed_fields.fixed_text)
 class UploadAddressBody(BaseModel, frozen=True, extra="forbid"):
     """What may be uploaded, and for how long."""
 

@@ -22,6 +22,7 @@ def new_photo(
     pipeline: tuple[str, ...],
     trace: Trace,
     texts: Mapping[str, str] | None = None,
+    trusted_texts: Mapping[str, str] | None = None,
     alt_text: str | None = None,
     sidecar: Mapping[str, str] | None = None,
     background: bool = False,
@@ -34,12 +35,14 @@ def new_photo(
     """Return a photo that waits for its first stage. *upload* has further fields of ``Photo``.
 
     With a *blocklist_label*, moderation holds the photo. A *background* photo is not queued yet.
+    *trusted_texts* are the *texts* that a key has sent or fixed.
     """
     now = utc_now()
     sent = dict(texts or {})
     if alt_text:
         sent[ALT_TEXT] = alt_text
     layers = TextLayers(filename=upload["filename"], sidecar=sidecar or {}, upload=sent)
+    layers = layers.trusting(trusted_texts or {})
     stages = {name: StageSlot() for name in pipeline}
     if not background:
         stages[pipeline[0]] = replace(stages[pipeline[0]], queued_at=now)

@@ -34,6 +34,7 @@ from photo_pipeline.domain.values.owners import replacement_of
 from photo_pipeline.domain.values.search.terms import SearchTerms
 from photo_pipeline.domain.values.status import EventType, PhotoStatus, ReplacementStatus
 from photo_pipeline.domain.values.texts.fields import EMBEDDED, TextLayers, embedded_layer
+from photo_pipeline.domain.values.texts.licence import LICENCE_TEXTS
 from photo_pipeline.errors import InvalidRequestError, PhotoPipelineError, PreservedError
 
 _UNEDITED: Final = dict.fromkeys(("edit", "last_edit", "focal_point"))
@@ -89,10 +90,12 @@ def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
     layers = layers.with_new_file(candidate.filename, embedded, keep=candidate.keep_texts)
     # A token's fixed texts override both files, but the token cannot change what others have sent.
     sent_names = {name for name, text in layers.sidecar.items() if text} | layers.upload.keys()
+    if not LICENCE_TEXTS.isdisjoint({*sent_names, *layers.edits}):
+        sent_names |= LICENCE_TEXTS
     token_texts = {
         name: text for name, text in candidate.fixed_texts.items() if name not in sent_names
     }
-    layers = layers.adding(upload=token_texts)
+    layers = layers.adding(upload=token_texts).trusting(token_texts)
     text_fields = layers.stored | layers.shown
     return Photo.model_validate(vars(photo) | vars(candidate) | _UNEDITED | text_fields)
 

@@ -22,6 +22,7 @@ from photo_pipeline.domain.values.stage import (
 from photo_pipeline.domain.values.texts.camera import EQUIPMENT, EXPOSURE, describe_camera
 from photo_pipeline.domain.values.texts.capture_time import refine, time_in_file_name
 from photo_pipeline.domain.values.texts.groups import Group
+from photo_pipeline.domain.values.texts.licence import LICENCE, licence_of, overlay
 from photo_pipeline.domain.values.texts.table import TEXTS, Trait, names_with
 from photo_pipeline.runtime.omitted_fields import is_empty
 
@@ -96,6 +97,8 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
     sidecar: Texts = Field(default_factory=dict)  # from the sidecar file; see also ``with_blanks``
     upload: Texts = Field(default_factory=dict)  # the form fields
     edits: Texts = Field(default_factory=dict)  # later changes; "" removes a text
+    # The values of LICENCE in `upload` and `edits` that a key has sent or fixed.
+    trusted_licences: tuple[str, ...] = Field(default=(), exclude_if=lambda urls: not urls)
     # True if the fields of the sidecar are stored in ``upload``.
     mixed: bool = Field(default=False, exclude_if=is_empty)
 
@@ -104,7 +107,7 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         """The texts of the files and the sidecar. A sidecar cannot remove an AI label."""
         embedded = _completed(self.embedded, self.inherited)
         sidecar = self.sidecar
-        texts = {**embedded, **sidecar}
+        texts = overlay(embedded, sidecar)
         if TAKEN_AT in embedded and sidecar.get(TAKEN_AT):
             texts[TAKEN_AT] = refine(sidecar[TAKEN_AT], embedded[TAKEN_AT])
         if embedded.get(SOURCE_TYPE) in AI_SOURCE_TYPES:
@@ -120,7 +123,8 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
     @property
     def resolved(self) -> dict[str, str]:
         """The texts that apply."""
-        texts = self.of_file | self.given
+        texts = overlay(self.of_file, self.given)
+        texts[LICENCE] = licence_of(texts)
         digitized_at = texts.pop(DIGITIZED_AT, "")
         time_in_former_name = texts.pop(_TIME_IN_NAME, "")
         if TAKEN_AT not in texts:
@@ -193,6 +197,12 @@ class TextLayers(BaseModel, frozen=True, extra="ignore"):
         upload = {**self.upload, **(upload or {})}
         edits = {**self.edits, **(edits or {})}
         return replace(self, upload=upload, edits=edits)
+
+    def trusting(self, texts: Texts) -> TextLayers:
+        """Return these layers after a key has sent or fixed *texts*, which they already have."""
+        in_use = {self.upload.get(LICENCE, ""), self.edits.get(LICENCE, "")} - {""}
+        trusted = in_use & {*self.trusted_licences, texts.get(LICENCE, "")}
+        return replace(self, trusted_licences=tuple(sorted(trusted)))
 
     def with_new_file(self, filename: str, embedded: Texts, *, keep: bool = True) -> TextLayers:
         """Return these layers for a replacement, which may *keep* the texts of earlier files."""
@@ -275,7 +285,7 @@ def _completed(texts: Texts, former: Texts) -> dict[str, str]:
         # The new file does not claim to be AI, but an inherited AI system would label it as such.
         outdated.update((AI_SYSTEM, AI_SYSTEM_VERSION))
     kept = {name: text for name, text in former.items() if name not in outdated}
-    return {**kept, **texts}
+    return overlay(kept, texts)
 
 
 def embedded_layer(facts: Mapping[str, Any], stored: Texts | None) -> dict[str, str]:

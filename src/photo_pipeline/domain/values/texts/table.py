@@ -74,7 +74,9 @@ TEXTS: Final = (
     Text("usage_terms", _RIGHTS, "xmpRights:UsageTerms Alt", None, Group.LICENCE,
          "How the photo may be used, shown in `details`."),
     Text("web_statement", Trait.URL, "xmpRights:WebStatement", group=Group.LICENCE),
-    Text("licence", Trait.URL, "cc:license Resource", group=Group.LICENCE),
+    Text("licence", _RIGHTS | Trait.URL, "cc:license Resource", None, Group.LICENCE,
+         "The URL of the licence, shown in `details`. It or `usage_terms` replaces the file's "
+         "licence, web statement and usage terms together."),
     Text("licensor_url", Trait.URL, "plus:LicensorURL Licensor", group=Group.LICENCE),
     Text("data_mining", Trait.TOP_LEVEL, "plus:DataMining", group=Group.LICENCE),
     Text("constraints", Trait.INTERNAL, "plus:OtherConstraints Alt", group=Group.LICENCE),
