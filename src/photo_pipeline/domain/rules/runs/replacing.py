@@ -116,6 +116,7 @@ def for_candidate(change: Change) -> Change:
         return change
     sets = {f"candidate.{path}": value for path, value in change.sets.items()}
     sets["position"] = sets.pop("candidate.position")
+    sets.pop("candidate.found", None)  # the swap computes the search terms from the facts
     increments = {f"candidate.{path}": count for path, count in change.increments.items()}
     return replace(
         change,
