@@ -56,6 +56,7 @@ def new_photo(
         pipeline=pipeline,
         created_at=now,
         updated_at=now,
+        tracks_publication=True,
         moderation=moderation,
         private=private,
         private_by_owner=private_by_owner,
