@@ -18,6 +18,7 @@ import numpy as np
 from PIL import Image
 
 from photo_pipeline.detectors.detector import SCORE_DIGITS, Detector, Facts, Loaded, Thresholds
+from photo_pipeline.detectors.genres import genre_directions, select_genres
 from photo_pipeline.detectors.inference.problems import ModelUnavailableError
 from photo_pipeline.detectors.inference.session import Array
 from photo_pipeline.detectors.inference.siglip import (
@@ -106,16 +107,18 @@ def detect(
     thresholds: Thresholds,
     parameters: DetectParameters | None = None,
 ) -> Facts:
-    """Return the facts of ``detect_main_tags``, with the details after the other ``tags``."""
+    """Return the facts of ``detect_main_tags``, with details and genres after the other tags."""
     facts = detect_main_tags(model, picture, thresholds, parameters)
     if thresholds["score"] > DETAIL_SCORE:
         return facts
     skipped = {tag["name"] for tag in facts["tags"]}
     if parameters is not None and parameters.blur_faces:
         skipped |= ON_THE_FACE
+    vectors = picture_vectors(picture)
+    names = [*select_details(model, vectors), *select_genres(vectors.whole)]
     details = [
         {"name": name, "score": DETAIL_SCORE, "detail": True}
-        for name in select_details(model, picture_vectors(picture))
+        for name in names
         if name not in skipped
     ]
     return {**facts, "tags": [*facts["tags"], *details]}
@@ -237,13 +240,15 @@ def _normalized(rows: Array) -> Array:
 
 def _load() -> Loaded[WordVectors]:
     load_image_model()
-    vocabulary_names()  # a confined sandbox cannot read the files later
+    # A confined sandbox cannot read these files later.
+    vocabulary_names()
+    genre_directions()
     return Loaded(word_vectors(), IMAGE_MODEL.sha256)
 
 
 TAGS: Final = Detector(
     name="tags",
-    version=3,
+    version=4,
     available=image_model_problem,
     load=_load,
     infer=detect,

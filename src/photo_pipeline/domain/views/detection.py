@@ -35,7 +35,8 @@ class DetectedName(_Result, frozen=True):
     name: str = Field(description="The name, such as `dog`.")
     score: Score
     detail: bool = Field(
-        default=False, description="True for a tag that names a thing beside the subject."
+        default=False,
+        description="True for a tag that names a genre, or a thing beside the subject.",
     )
     point: RulePoint | None = Field(
         default=None,

@@ -54,7 +54,7 @@ def _facts_are_current(facts: Mapping[str, Any]) -> bool:
     detection = DetectFacts(facts)
     reports = detection.reports
     has_new_detector = any(name not in reports for name in problems)
-    if has_new_detector or detection.lacks_extra_tags or detection.predates_details:
+    if has_new_detector or detection.lacks_extra_tags or detection.predates_genres:
         return False
     if is_superseded(detection.report(UNSAFE).model_sha256):
         return False

@@ -4,12 +4,14 @@ from typing import Any
 
 import pytest
 
+from photo_pipeline.detectors.genres import MIN_MATCH
 from photo_pipeline.detectors.labels import GROUPS
 from photo_pipeline.detectors.vocabulary import vocabulary
 from photo_pipeline.domain.photo import DETECT, StageSlot
 from photo_pipeline.domain.values.moderation import Gate, Moderation
 from photo_pipeline.domain.values.search.label_rules import (
     ANIMALS,
+    GENRES_NOT_WITH_PEOPLE,
     IMAGENET,
     NEVER,
     NOT_WITH_PEOPLE,
@@ -35,6 +37,7 @@ def named(kind: str, **scores: float) -> dict[str, Any]:
 def test_rules_name_only_what_the_models_find() -> None:
     assert {*IMAGENET, *GROUPS} >= NEVER | NOT_WITH_PEOPLE | ANIMALS
     assert {*IMAGENET, *(word.name for word in vocabulary())} >= PEOPLE
+    assert MIN_MATCH.keys() >= GENRES_NOT_WITH_PEOPLE
     assert {IMAGENET[index] for index in GROUPS["monkey"]} <= NEVER
     animal_groups = {name for name, classes in GROUPS.items() if IMAGENET[min(classes)] in ANIMALS}
     assert animal_groups <= ANIMALS | NEVER
@@ -67,6 +70,23 @@ def test_stored_demeaning_labels_are_neither_shown_nor_searched() -> None:
 def test_person_is_no_animal_and_no_rubbish(facts: dict[str, Any], expected: str) -> None:
     labels = named("labels", beagle=0.3, ashcan=0.2)
     assert SearchTerms.of(facts | labels).tags == tuple(expected.split())
+
+
+@pytest.mark.parametrize(
+    ("facts", "expected"),
+    [
+        pytest.param({}, "macro nature wildlife", id="nobody"),
+        pytest.param(FACE, "nature person", id="face"),
+        pytest.param(named("tags", person=0.6), "nature person", id="tag"),
+        pytest.param(named("labels", groom=0.8), "nature person", id="label"),
+        pytest.param(FACE | named("tags", animal=0.9), "animal nature person", id="with an animal"),
+    ],
+)
+def test_person_is_neither_wildlife_nor_macro(facts: dict[str, Any], expected: str) -> None:
+    names = ("nature", "macro", "wildlife")
+    genres = [{"name": name, "score": 0.5, "detail": True} for name in names]
+    with_genres = facts | {"tags": [*facts.get("tags", ()), *genres]}
+    assert SearchTerms.of(with_genres).tags == tuple(expected.split())
 
 
 def test_operators_own_names_are_not_filtered() -> None:

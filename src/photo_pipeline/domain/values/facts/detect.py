@@ -132,13 +132,13 @@ class DetectFacts:
 
     @property
     def main_tags(self) -> Sequence[ScoredName]:
-        """The tags without the details, which name things beside the subject."""
+        """The tags without the details, which name genres and things beside the subject."""
         return [tag for tag in self.tags if not tag.get("detail")]
 
     @property
-    def predates_details(self) -> bool:
-        """Whether the tags are from a version of the detector that named no details."""
-        return self.report("tags").stored.get("version") in (1, 2)
+    def predates_genres(self) -> bool:
+        """Whether the tags are from a version of the detector that named no genres."""
+        return self.report("tags").stored.get("version") in (1, 2, 3)
 
     @property
     def lacks_extra_tags(self) -> bool:

@@ -17,6 +17,7 @@ IMAGENET: Final = tuple((files(__package__) / "imagenet.txt").read_text("utf-8")
 _RULES: Final = tomllib.loads((files(__package__) / "label_rules.toml").read_text("utf-8"))
 NEVER: Final = frozenset(_RULES["never"])
 NOT_WITH_PEOPLE: Final = frozenset(_RULES["not_with_people"])
+GENRES_NOT_WITH_PEOPLE: Final = frozenset(_RULES["genres_not_with_people"])
 _IMAGENET_ANIMALS: Final = IMAGENET[:398]  # ImageNet lists the animals first
 ANIMALS: Final = frozenset((*_IMAGENET_ANIMALS, *_RULES["animal_groups"]))
 PEOPLE: Final = frozenset(_RULES["people"])
@@ -65,23 +66,30 @@ def withheld_labels(tags: Iterable[str]) -> list[str]:
 
 
 def shown_facts(facts: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the *facts* of ``detect`` without demeaning labels, and with the tag ``person``."""
+    """Return the *facts* of ``detect`` without demeaning names, and with the tag ``person``."""
     detection = DetectFacts(facts)
     shown = dict(facts)
     withheld = NEVER
     if shows_person(facts):
         withheld = _WITH_PERSON_AND_ANIMAL if _shows_animal(detection) else _WITH_PERSON_ALONE
-        if detection.is_tagged and PERSON not in _names(detection.tags):
-            # `person` is the last main tag, with the lowest score, because the person may be small.
-            main_tags = detection.main_tags
-            details = detection.tags[len(main_tags) :]
-            score = min((tag["score"] for tag in main_tags), default=MIN_LIKELY_SCORE)
-            shown["tags"] = [*main_tags, {"name": PERSON, "score": score}, *details]
+        if detection.is_tagged:
+            shown["tags"] = _tags_with_person(detection)
     for kind in facts.keys() & {"labels", "groups"}:
         shown[kind] = [
             each for each in facts[kind] if each["name"] not in withheld or each["name"] in _allowed
         ]
     return shown
+
+
+def _tags_with_person(detection: DetectFacts) -> list[ScoredName]:
+    """Return the tags for a photo of a person: with ``person``, and without demeaning genres."""
+    tags = [*detection.main_tags]
+    details = detection.tags[len(tags) :]
+    if PERSON not in _names(tags):
+        # `person` is the last main tag, with the lowest score, because the person may be small.
+        score = min((tag["score"] for tag in tags), default=MIN_LIKELY_SCORE)
+        tags.append({"name": PERSON, "score": score})
+    return tags + [tag for tag in details if tag["name"] not in GENRES_NOT_WITH_PEOPLE]
 
 
 def shows_person(facts: Mapping[str, Any]) -> bool:

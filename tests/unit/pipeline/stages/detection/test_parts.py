@@ -7,17 +7,20 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from photo_pipeline.detectors import rules, tags
+from photo_pipeline.detectors import genres, rules, tags
 from photo_pipeline.detectors.detector import Detector, Loaded
 from photo_pipeline.detectors.flags import add_flags
 from photo_pipeline.detectors.inference import siglip
 from photo_pipeline.detectors.inference.siglip import LOGIT_SCALE, PictureVectors
+from photo_pipeline.detectors.models import PROBLEMS
 from photo_pipeline.detectors.registry import run_detectors
 from photo_pipeline.detectors.vocabulary import Word
 from photo_pipeline.domain.presets.detect import DEFAULT_MIN_RULE, DetectParameters
 from photo_pipeline.domain.presets.stored import moderation_parameters
 from photo_pipeline.domain.values.search.label_rules import shown_facts
+from photo_pipeline.domain.values.search.terms import SearchTerms, detail_tags
 from photo_pipeline.imaging.views import Views
+from photo_pipeline.pipeline.stages.detect import STAGE
 
 WORDS: Final = (
     Word("dog", ("dog",)),
@@ -25,22 +28,23 @@ WORDS: Final = (
     Word("sunglasses", ("sunglasses",), is_detail=True),
     Word("doll", ("doll",)),
 )
-AXES: Final = ("dog", "pizza", "sunglasses", "doll", "gun", "nothing")
+AXES: Final = ("dog", "pizza", "sunglasses", "doll", "gun", "landscape", "nothing")
 UNIT: Final = dict(zip(AXES, np.eye(len(AXES), dtype=np.float32), strict=True))
 VECTORS: Final = np.array([UNIT[word.name] for word in WORDS])
 MODEL: Final = tags.WordVectors(WORDS, VECTORS, VECTORS, mean=np.zeros(len(AXES), np.float32))
 RULES: Final = {"weapon": ["a gun"]}
 
 
-def _seen(*parts: str, match: float = 20) -> PictureVectors:
+def _seen(*parts: str, match: float = 20, landscape: float = 0) -> PictureVectors:
     """Return a photo of a dog. Three equal *parts* give their word that *match*.
 
-    The centre of each part is at x = 0.25 and y = 0.5.
+    The centre of each part is at x = 0.25 and y = 0.5. *landscape* is the match of that genre.
     """
     rows = [UNIT[name] * match * 4 / 3 / LOGIT_SCALE for name in parts]
     rows += [UNIT["dog"] / 100] * 3
     centres = np.tile(np.array([0.25, 0.5], np.float32), (len(rows), 1))
-    return PictureVectors(UNIT["dog"] * 0.15, np.array(rows), centres)
+    whole = UNIT["dog"] * 0.15 + UNIT["landscape"] * landscape / LOGIT_SCALE
+    return PictureVectors(whole, np.array(rows), centres)
 
 
 @pytest.fixture
@@ -49,13 +53,15 @@ def runs(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[PictureVectors]]:
     results: list[PictureVectors] = []
     for module in (siglip, rules):
         monkeypatch.setattr(module, "region_vectors", lambda *_: results.pop(0))
+    directions = dict.fromkeys(genres.MIN_MATCH, UNIT["nothing"]) | {"landscape": UNIT["landscape"]}
+    monkeypatch.setattr(genres, "genre_directions", lambda: directions)
     yield results
     assert not results
 
 
 def _facts(**given: Any) -> dict[str, Any]:
     """Run the detectors in the order of the stage."""
-    phrases = {"a gun": "gun", "a dog": "nothing", "a pizza": "nothing"}
+    phrases = {"a gun": "gun", "a dog": "nothing", "a pizza": "nothing", "a landscape": "nothing"}
     vectors = {text: UNIT[axis].astype("<f2").tobytes().hex() for text, axis in phrases.items()}
     parameters = DetectParameters(min_rule=DEFAULT_MIN_RULE, phrase_vectors=vectors, **given)
     picture = Image.new("RGB", (100, 50))
@@ -139,6 +145,8 @@ def test_details_follow_the_other_tags_and_meet_no_rule(
         pytest.param(_seen("doll", "doll", "doll"), {}, id="no detail word"),
         pytest.param(_seen("pizza", "pizza", "pizza"), {"min_tag": 0.6}, id="min_tag"),
         pytest.param(_seen(*["sunglasses"] * 3), {"blur_faces": ["640"]}, id="blurred face"),
+        pytest.param(_seen(landscape=3), {}, id="weak genre"),
+        pytest.param(_seen(landscape=9), {"min_tag": 0.6}, id="genre and min_tag"),
     ],
 )
 def test_detail_is_left_out(
@@ -146,6 +154,21 @@ def test_detail_is_left_out(
 ) -> None:
     runs.append(seen)
     assert [tag["name"] for tag in _facts(**given)["tags"]] == ["dog"]
+
+
+def test_genre_is_a_searchable_detail_that_meets_no_rule(runs: list[PictureVectors]) -> None:
+    runs.append(_seen(landscape=4))
+    facts = _facts(rules={"view": ["a landscape"]})
+    assert facts["tags"][1:] == [{"name": "landscape", "score": 0.5, "detail": True}]
+    assert "landscape" in SearchTerms.of(facts).tags
+    assert detail_tags(facts) == {"landscape"}, "a deletion does not select by it"
+    assert facts["rules"] == []
+
+
+@pytest.mark.parametrize(("version", "is_outdated"), [(3, True), (tags.TAGS.version, False)])
+def test_reprocessing_repeats_tags_without_genres(version: int, is_outdated: bool) -> None:
+    reports = {name: {"status": "run", "version": version} for name in PROBLEMS}
+    assert STAGE.complete({"detectors": reports}) is not is_outdated
 
 
 def test_details_do_not_lower_the_score_of_a_person() -> None:

@@ -16,6 +16,7 @@ from PIL import Image
 
 from generators.embed_vocabulary import embed
 from photo_pipeline.detectors import tags
+from photo_pipeline.detectors.genres import MIN_MATCH
 from photo_pipeline.detectors.inference.siglip import LOGIT_BIAS, LOGIT_SCALE, text_vector
 from photo_pipeline.detectors.tags import BONUS, WordVectors, select_tags, word_vectors
 from photo_pipeline.detectors.vocabulary import Word, vocabulary
@@ -120,10 +121,25 @@ def test_samples_get_mostly_true_details() -> None:
         tag["name"] in f"{', '.join(true_tags)}, {SAMPLE_DETAILS.get(sample)}".split(", ")
         for sample, true_tags in SAMPLE_TAGS.items()
         for tag in _sample_facts(sample)["tags"]
-        if tag.get("detail")
+        if tag.get("detail") and tag["name"] not in MIN_MATCH
     ]
     assert sum(is_true) >= MIN_TRUE_DETAILS
     assert sum(is_true) > 2 * is_true.count(False)
+
+
+@pytest.mark.parametrize(
+    ("sample", "expected"),
+    [
+        ("mountains-orientation-3.jpg", {"landscape", "nature"}),
+        ("dandelion-16mp.jpg", {"nature"}),
+        ("photographer-gray.jpg", {"black and white"}),
+    ],
+)
+def test_sample_gets_its_genres_once(sample: str, expected: set[str]) -> None:
+    names = _names(_sample_facts(sample)["tags"])
+    assert expected <= set(names)
+    assert {"cityscape", "interior"}.isdisjoint(names)
+    assert len(set(names)) == len(names)
 
 
 def test_tags_of_the_subjects_have_high_scores_on_average() -> None:
