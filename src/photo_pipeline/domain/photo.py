@@ -427,6 +427,9 @@ class Photo(OriginalFile, frozen=True):
     """Counts the changes of texts, so that no verdict is recorded for former texts."""
     picture_texts_version: int = Field(default=0, exclude_if=is_empty)
     """Counts the changes of texts that the pictures contain; see ``has_outdated_pictures``."""
+    unchecked_texts: tuple[str, ...] | None = Field(default=None, exclude_if=is_none)
+    """The ``details`` that visitors do not get, because they were stored without the gate's checks
+    and would fail them. None stands for all details, until a migration has examined the photo."""
 
     # Replacing the original
     candidate: Candidate | None = Field(default=None, exclude_if=is_none)

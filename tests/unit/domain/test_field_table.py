@@ -52,6 +52,7 @@ CLEARED: dict[str, Any] = {
     "embedded": {"title": WORD},
     "text_layers": TextLayers(edits={"title": WORD}),
     "texts": {"title": WORD},
+    "unchecked_texts": ("credit",),
     "candidate": Candidate(**OTHER_FILE),
     "replacement": Replacement(status=ReplacementStatus.PENDING, at=NOW, run=1),
     "former_originals": (FormerOriginal(**OTHER_FILE, awaits_archive=True),),

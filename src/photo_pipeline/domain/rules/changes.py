@@ -32,7 +32,7 @@ from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.presets.restrictions import Stricter, added_restrictions
 from photo_pipeline.domain.presets.stored import stores_text
 from photo_pipeline.domain.rules import verdicts
-from photo_pipeline.domain.rules.published_texts import new_text_flags
+from photo_pipeline.domain.rules.published_texts import flagged_names, new_text_flags
 from photo_pipeline.domain.rules.reports import Reports
 from photo_pipeline.domain.values.actor import Actor
 from photo_pipeline.domain.values.claims import Claims
@@ -66,7 +66,12 @@ from photo_pipeline.domain.values.texts.fields import (
     embedded_layer,
 )
 
-NO_TEXTS: Final[Mapping[str, Any]] = {**TextLayers().shown, **TextLayers().stored, EMBEDDED: None}
+NO_TEXTS: Final[Mapping[str, Any]] = {
+    **TextLayers().shown,
+    **TextLayers().stored,
+    EMBEDDED: None,
+    "unchecked_texts": None,
+}
 
 
 class PurgeCause(Enum):
@@ -492,26 +497,28 @@ def photo_edited(
     *,
     current_preset: Preset | None = None,
     by: str | None = None,
+    by_key: bool = False,
     at: datetime,
 ) -> Change:
     """Change texts or the metadata of *photo*, whatever its status is.
 
     *edits* has new values for ``metadata``, ``folder``, ``owner`` and the EDITABLE fields. New
-    texts must pass the checks of the photo's preset, and of its *current_preset*.
+    texts must pass the checks of the photo's preset, and of its *current_preset*. *by_key* is false
+    for an end user's edit.
     """
-    sets = _edited_fields(photo, edits) | _edited_layers(photo, edits).stored
+    sets = _edited_fields(photo, edits) | _edited_layers(photo, edits, by_key=by_key).stored
     if edits.get("folder", photo.folder) != photo.folder:
         sets["was_moved"] = True
     return _edited(photo, sets, current_preset, by=by, at=at)
 
 
-def has_edits(photo: Photo, edits: Mapping[str, Any]) -> bool:
+def has_edits(photo: Photo, edits: Mapping[str, Any], *, by_key: bool = False) -> bool:
     """Return whether *photo* already has these *edits*, so that applying them changes nothing."""
     new_values = _edited_fields(photo, edits)
     current_values = {name: getattr(photo, name) for name in new_values}
     # Compare as JSON, so that 1 differs from True.
     same_values = json.dumps(current_values) == json.dumps(new_values)
-    return same_values and _edited_layers(photo, edits) == photo.layers
+    return same_values and _edited_layers(photo, edits, by_key=by_key) == photo.layers
 
 
 def _edited_fields(photo: Photo, edits: Mapping[str, Any]) -> dict[str, Any]:
@@ -522,11 +529,12 @@ def _edited_fields(photo: Photo, edits: Mapping[str, Any]) -> dict[str, Any]:
     return fields
 
 
-def _edited_layers(photo: Photo, edits: Mapping[str, Any]) -> TextLayers:
+def _edited_layers(photo: Photo, edits: Mapping[str, Any], *, by_key: bool = False) -> TextLayers:
     texts = {name: edits[name] or "" for name in EDITABLE if name in edits}
     if KEYWORDS in texts:
         texts[KEYWORDS] = SEPARATOR.join(texts[KEYWORDS])
-    return photo.layers.adding(edits=texts)
+    layers = photo.layers.adding(edits=texts)
+    return layers.trusting(texts) if by_key else layers
 
 
 def texts_replaced(
@@ -568,6 +576,8 @@ def _edited(
     differs = edited.model_dump_json(include=set(sets)) != photo.model_dump_json(include=set(sets))
     if edited.layers != photo.layers:
         sets = {**sets, "texts_version": photo.texts_version + 1, **new_picture_fields(photo)}
+    if photo.unchecked_texts:
+        sets = {**sets, "unchecked_texts": flagged_names(edited, photo.unchecked_texts)}
     moderation = photo.moderation
     if flags := new_text_flags(photo, edited, filter(None, (photo.preset, current_preset))):
         moderation = verdicts.on_flagged_texts(photo.moderation, flags, at)

@@ -58,7 +58,7 @@ _WITH_SAVED_STAGES: Final[Document] = SUMMARY_FIELDS | {
 }
 
 
-_READ_FOR_VISITORS: Final = ("camera", "embedded", "text_layers", "texts", NAME_KEY)
+_READ_FOR_VISITORS: Final = ("camera", "details", "embedded", "text_layers", "texts", NAME_KEY)
 _FOR_VISITORS: Final[Document] = {
     **{path: False for path in SUMMARY_FIELDS if path not in _READ_FOR_VISITORS},
     "metadata": False,
