@@ -115,10 +115,15 @@ def without_reserved(item: PhotoSummary | VisitorPhoto) -> PhotoSummary | Visito
 
 
 def list_item(
-    photo: Photo, public_url: PublicUrl, *, for_visitors: bool, for_guests: bool = False
+    photo: Photo,
+    public_url: PublicUrl,
+    *,
+    for_visitors: bool,
+    for_guests: bool = False,
+    shows_owner: bool = False,
 ) -> PhotoSummary | VisitorPhoto:
     if for_visitors:
-        return visitor_photo(photo, public_url, for_guests=for_guests)
+        return visitor_photo(photo, public_url, for_guests=for_guests, shows_owner=shows_owner)
     return summary(photo, public_url)
 
 

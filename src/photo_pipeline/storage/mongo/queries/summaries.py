@@ -103,11 +103,12 @@ class Summaries:
             public_url=public_url,
             for_visitors=for_visitors,
             for_guests=selection.for_guests,
+            shows_owner=selection.shows_owners,
         )
         signer = public_url.signer
         # Plain values, because hashing a dataclass for each photo would slow lists down.
         urls = public_url.text, tuple(signer.secrets), signer.signs_private, signer.expiry()
-        variant = urls, selection.share
+        variant = urls, selection.share, selection.shows_owners
         cache = self._visitors_cache if for_visitors else self._cache
         summaries = [await self._listed(each.raw, variant, make_item, cache) for each in documents]
         return [each for each in summaries if each]
