@@ -12,6 +12,7 @@ from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.photo_changes import filter_for, update_for
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import Applied
+from support.change_paths import check_paths
 from support.fakes.faults import FaultInjector
 from support.servers.shared_database import empty_database
 
@@ -39,6 +40,7 @@ class RealPhotos(MongoPhotos):
     async def _update(
         self, photo_id: str, run: int, changes: Sequence[Change], last_read: Photo | None
     ) -> Applied:
+        check_paths(*changes)
         with self._injector.effect(" + ".join(change.entry.type for change in changes)):
             result = await super()._update(photo_id, run, changes, last_read)
         if result.applied:
