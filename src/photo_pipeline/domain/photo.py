@@ -437,6 +437,8 @@ class Photo(OriginalFile, frozen=True):
     replaced_at: datetime | None = Field(default=None, exclude_if=is_none)
     file_since: int | None = Field(default=None, exclude_if=is_none)
     """The first revision that had this SHA-256. Stored replacements may not have set it."""
+    former_checksums: tuple[str, ...] = Field(default=(), exclude_if=is_empty)
+    """The SHA-256 of each replaced file, for imports. Stored replacements may not have added it."""
     texts_dropped_at: datetime | None = Field(default=None, exclude_if=is_none)
     """The time of the latest replacement that has inherited nothing, at the client's request."""
     former_originals: tuple[FormerOriginal, ...] = Field(default=(), exclude_if=is_empty)
@@ -490,6 +492,11 @@ class Photo(OriginalFile, frozen=True):
     def sort_key(self) -> str:
         """The sort key for lists: a UUIDv7, which begins with the time of the upload."""
         return self.listed_as or self.id
+
+    @property
+    def checksums(self) -> list[str]:
+        """The SHA-256 of each file that the photo has had."""
+        return list(dict.fromkeys((*self.former_checksums, self.sha256)))
 
     @property
     def pending_candidate(self) -> Candidate | None:

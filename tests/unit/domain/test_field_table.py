@@ -78,7 +78,7 @@ REDUCED: dict[str, Any] = {
 KEPT = (
     # They identify the upload.
     *("id", "listed_as", "filename", "original", "format", "content_type", "bytes", "sha256"),
-    *("width", "height", "decoder_version"),
+    *("width", "height", "decoder_version", "former_checksums"),
     # Events and erasures find the photo by them.
     *("owner", "batch"),
     # The history

@@ -249,6 +249,7 @@ def repeated_replacement(
     replaced_files = [each for each in (photo, *formers) if each.original != file.original]
     # The backup does not tell whether a held file was approved before it was replaced.
     sets |= with_former_originals(photo, *replaced_files, awaits_archive=has_archive)
+    sets["former_checksums"] = photo.checksums
     sets |= {"file_since": photo.revision + 1, "swapped_after": photo.revision}
     if not keep_texts:
         sets["texts_dropped_at"] = record.details.texts_dropped_at
