@@ -88,6 +88,10 @@ class StoreUnavailableError(RetryableError):
         self.in_doubt = in_doubt
 
 
+class IndexMissingError(StoreUnavailableError, own_code=False):
+    """A query names an index that does not exist, or is not complete."""
+
+
 class IndexRefusedError(StoreUnavailableError, own_code=False):
     """MongoDB is available, but refuses to create an index."""
 

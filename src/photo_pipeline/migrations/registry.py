@@ -7,6 +7,7 @@ from photo_pipeline.migrations import clean_renditions, job_terms, search_keys, 
 from photo_pipeline.migrations.scan import Migration
 from photo_pipeline.runtime.periodic import PeriodicTask
 from photo_pipeline.storage.mongo.client import Database, find_one
+from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 
 MIGRATIONS: Final[tuple[Migration, ...]] = (
@@ -36,4 +37,6 @@ async def unfinished_migrations(database: Database) -> list[str]:
     names = [scan.name for scan in scans if not await scan.has_ended(database)]
     if not await MongoSearchKeys(database).is_complete():  # an index finds the outdated photos
         names.append(search_keys.NAME)
+    if not await UploadOrder(database).is_complete():
+        names.append("indexes")
     return names

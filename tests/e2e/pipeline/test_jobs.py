@@ -7,6 +7,7 @@ import pymongo
 
 from photo_pipeline.domain.photo import new_photo_id
 from photo_pipeline.storage.mongo.client import open_database
+from photo_pipeline.storage.mongo.photo_changes import search_fields
 from support.paths import SAMPLES
 from support.servers.processes import Fleet, Space
 from support.waiting import until
@@ -35,7 +36,7 @@ async def test_an_upload_overtakes_a_job_and_its_photos_stay_found(
         assert photo is not None
         copies = [{**photo, "_id": new_photo_id()} for _ in range(MANY)]
         with pymongo.timeout(120):  # bulk set-up may exceed the limit of the service
-            await database["photos"].insert_many(copies)
+            await database["photos"].insert_many(each | search_fields(each) for each in copies)
 
     async with fleet.http.post(
         f"{api.url}/jobs",

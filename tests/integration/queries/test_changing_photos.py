@@ -14,6 +14,7 @@ from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.runtime.urls.signed_urls import Signer
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.mongo.queries.photo_indexes import SHORT_SORT_KEY
 from photo_pipeline.storage.photos import Selection
 from support.pipeline import make_photo
 
@@ -28,15 +29,15 @@ SELECTION = Selection(statuses=NOT_DELETED, owners=("ana",))
 async def newest_first(database: Database) -> AsyncIterator[list[str]]:
     """Yield the ids of photos whose status changes all the time."""
     photos = MongoPhotos(database)
-    await photos.ensure_indexes()
     await photos.insert(make_photo(owner="ana"))
     collection = database["photos"]
-    template = await collection.find_one_and_delete({})
+    template = await collection.find_one_and_delete({}, {SHORT_SORT_KEY: False})
     ids = [new_photo_id() for _ in range(PHOTOS)]
     await collection.insert_many({**template, "_id": each} for each in ids)
     # These photos make the index of all ids a bad choice for the query planner.
     others = ({"_id": new_photo_id(), "status": PhotoStatus.DELETED} for _ in range(PHOTOS))
     await collection.insert_many(others)
+    await MongoPhotos(database).ensure_indexes()  # adds the sort keys
     stop = asyncio.Event()
 
     async def change_statuses() -> None:

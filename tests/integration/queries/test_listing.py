@@ -8,6 +8,7 @@ from photo_pipeline.domain.photo import Photo, StageError, first_id, new_photo_i
 from photo_pipeline.domain.rules import changes
 from photo_pipeline.domain.rules.runs.reprocessing import rerun
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
+from photo_pipeline.domain.values.search.taken_order import FIRST_ID, LAST_ID
 from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus, StageStatus
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
@@ -266,13 +267,11 @@ async def test_direct_upload_counts_on_the_day_of_its_upload(photos: Photos) -> 
     assert counts == [0, 2, 0]
 
 
-async def test_lists_follow_the_ids_until_there_is_an_index(database: Database) -> None:
+async def test_lists_have_their_order_before_there_is_an_index(database: Database) -> None:
     store = MongoPhotos(database)
     direct_id = new_photo_id()
     newer = await _insert(store)
     await _insert_late(store, direct_id)
-    assert await _page(store) == [newer.id, direct_id]
-    await store.ensure_indexes()
     assert await _page(store) == [direct_id, newer.id]
 
 
@@ -306,7 +305,7 @@ async def test_photos_are_counted_between_ids(photos: Photos) -> None:
     assert await photos.cursors(Selection(statuses=NOT_DELETED), 1) == [ids[-1]]
     assert await photos.cursors(Selection(statuses=NOT_DELETED, before=ids[-1]), 1) == [ids[-2]]
     assert await photos.cursors(Selection(statuses=NOT_DELETED, before=ids[0]), 1) == []
-    assert await photos.counts.between("0", "f") == len(ids)
+    assert await photos.counts.between(FIRST_ID, LAST_ID) == len(ids)
     assert await photos.counts.between(ids[1], ids[4]) == 3
 
 

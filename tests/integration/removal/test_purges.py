@@ -86,7 +86,7 @@ class Cache:
 async def stores(database: Database, monkeypatch: pytest.MonkeyPatch) -> Stores:
     monkeypatch.setattr(purge, "REPEAT_AFTER_S", -1)  # the first purge also serves as repetition
     stores = mongo_stores(database)
-    await stores.purges.ensure_indexes()
+    await stores.photos.ensure_indexes()
     await stores.purges.lead("earlier process", -1, {})
     return stores
 

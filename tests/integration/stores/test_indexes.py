@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pymongo
 import pytest
+from bson import json_util
 from pymongo import IndexModel
 
 from photo_pipeline.errors import IndexRefusedError, StoreUnavailableError
@@ -11,21 +12,35 @@ from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.mongo.queries.photo_indexes import OLD_KEYS
+from photo_pipeline.storage.mongo.queries.photo_indexes import INDEXES, OLD_KEYS
 
-MAX_OWN_INDEXES = 61  # the rest is for operators, and for a shard key
-EVER_CREATED = Path(__file__).with_name("photo_indexes.txt")
+MIN_FREE_INDEXES = 12  # for operators, and for a shard key
+FORMER_INDEXES = json_util.loads(Path(__file__).with_name("former_indexes.json").read_text())
+"""The indexes of 1.0.0, which include those of all earlier releases."""
+
+
+async def _names(database: Database) -> set[str]:
+    await mongo_stores(database).ensure_indexes()
+    return set(await database["photos"].index_information())
 
 
 @pytest.mark.smoke
-async def test_new_and_upgraded_databases_have_room_for_more_indexes(database: Database) -> None:
-    """An upgraded database has the indexes of all releases, except those of former keys."""
-    await mongo_stores(database).ensure_indexes()
-    created = set(await database["photos"].index_information())
-    lines = EVER_CREATED.read_text().splitlines()
-    ever_created = {line for line in lines if not line.startswith("#")}
-    assert created - ever_created == set(), f"add these names to {EVER_CREATED.name}"
-    assert len(ever_created) <= MAX_OWN_INDEXES
+async def test_upgrade_of_a_full_collection_keeps_the_operators_indexes(database: Database) -> None:
+    await database.command("createIndexes", "photos", indexes=FORMER_INDEXES)
+    own = [IndexModel(["status", "width"]), IndexModel("metadata.sku"), IndexModel("listed_as")]
+    own_names = await database["photos"].create_indexes(own)
+    assert len(await database["photos"].index_information()) == client.MAX_INDEXES
+
+    declared = {"_id_", *(index.document["name"] for index in INDEXES)}
+    assert await _names(database) == {*declared, *own_names}
+    assert len(declared) + MIN_FREE_INDEXES <= client.MAX_INDEXES
+
+
+async def test_operators_index_with_a_retired_name_stays(database: Database) -> None:
+    await _names(database)
+    name = await database["photos"].create_index(["found.faces", ("_id", -1)])
+    assert name in {index["name"] for index in FORMER_INDEXES}
+    assert name in await _names(database)
 
 
 async def test_indexes_of_former_search_keys_are_dropped(database: Database) -> None:

@@ -27,11 +27,10 @@ START_TIMEOUT_MS = 120_000
 NEEDED_INDEXES = {
     photo_indexes.BY_END,
     photo_indexes.BY_KEY,
-    photo_indexes.LATE_PHOTOS,
+    photo_indexes.BY_STATUS,
     photo_indexes.OLD_KEYS,
-    "found.tags_1__id_-1",
+    "by_tag",
     "owner_1_batch_1__id_1",
-    "status_1__id_-1",
     "updated_at_1",
 }
 """Queries name these indexes, or read their keys. The others only slow down small queries."""

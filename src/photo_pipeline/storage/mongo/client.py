@@ -25,7 +25,12 @@ from pymongo.errors import (
 )
 from pymongo.read_concern import ReadConcern
 
-from photo_pipeline.errors import IndexRefusedError, SettingsError, StoreUnavailableError
+from photo_pipeline.errors import (
+    IndexMissingError,
+    IndexRefusedError,
+    SettingsError,
+    StoreUnavailableError,
+)
 from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.runtime.settings.url_in_file import UrlInFile
 from photo_pipeline.runtime.text.connection_errors import plain_reason
@@ -55,6 +60,7 @@ _HOST: Final = re.compile(r"(?:^|,)(\S+?:\d+): ")
 
 # The codes mean: document too large, too large after the update, and refused by a validator.
 _DOCUMENT_ERROR_CODES: Final = frozenset({10334, 17419, 121})
+_BAD_HINT: Final = 2
 
 Document = dict[str, Any]
 Database = AsyncIOMotorDatabase[Document]
@@ -77,6 +83,8 @@ def mongo_errors() -> Iterator[None]:
     except OperationFailure as error:
         if error.code in _DOCUMENT_ERROR_CODES:
             raise
+        if error.code == _BAD_HINT:
+            raise IndexMissingError(f"MongoDB: {_one_line(error)}") from error
         raise StoreUnavailableError(f"MongoDB: {_one_line(error)}") from error
     except ServerSelectionTimeoutError as error:
         # The driver raises this only if it never sent the operation, so it surely had no effect.
@@ -143,7 +151,7 @@ async def find_all(
     *,
     sort: Order = None,
     limit: int | None = None,
-    hint: Order = None,
+    hint: Order | str = None,
 ) -> list[Document]:
     size = limit or 0  # 0 means no limit, and the server's batch size
     cursor = collection.find(query, fields, sort=sort, limit=size, batch_size=size, hint=hint)

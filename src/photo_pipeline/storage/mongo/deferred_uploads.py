@@ -10,7 +10,11 @@ from pymongo import ASCENDING
 from photo_pipeline.domain.photo import Position, utc_now
 from photo_pipeline.domain.values.status import UNFINISHED
 from photo_pipeline.storage.mongo import client
-from photo_pipeline.storage.mongo.queries.photo_indexes import DEFERRED, DEFERRED_KEYS
+from photo_pipeline.storage.mongo.queries.photo_indexes import (
+    DEFERRED,
+    DEFERRED_KEYS,
+    SHORT_SORT_KEY,
+)
 
 ANNOUNCEMENT_LIFETIME: Final = timedelta(minutes=1)
 
@@ -86,8 +90,8 @@ class MongoDeferredUploads:
     async def positions_of_oldest(self, owner: str, limit: int) -> dict[str, Position]:
         """Return the positions of the started ones among an owner's oldest unfinished photos."""
         unfinished = {"owner": owner, "status": {"$in": list(UNFINISHED)}}
-        by_id = [("_id", ASCENDING)]
-        found = await client.find_all(self._photos, unfinished, _PROGRESS, sort=by_id, limit=limit)
+        order = [(SHORT_SORT_KEY, ASCENDING)]
+        found = await client.find_all(self._photos, unfinished, _PROGRESS, sort=order, limit=limit)
         return _positions(found)
 
 

@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator
 from datetime import datetime
 from typing import Final
 
-from pymongo import ASCENDING, IndexModel
+from pymongo import ASCENDING
 
 from photo_pipeline.domain.photo import CLOSED, ErasureScope, Photo, Preservation, utc_now
 from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
@@ -27,24 +27,11 @@ from photo_pipeline.storage.mongo.queries.paging import read_pages
 UNTIL: Final = "trash.until"
 BY_OWNER: Final[Document] = {"trash.by_owner": True}
 WITHDRAW_FROM_OWNER: Final[Document] = {"$set": {"trash.by_owner": False}}
-_EMPTIED: Final = "trash_emptied"
-_AWAITS_ARCHIVE: Final = "former_originals.awaits_archive"
+EMPTIED: Final = "trash_emptied"
+AWAITS_ARCHIVE: Final = "former_originals.awaits_archive"
 PRESERVED_UNTIL: Final = "preservation.until"
 REPORTED_IN_TRASH: Final[Document] = {f"{SAVED_FIELDS}.report_count": {"$gt": 0}}
-_DECIDED_IN_TRASH: Final[Document] = {f"{SAVED_FIELDS}.moderation.by": {"$gt": ""}}
 _RETAIN: Final[Document] = {"$set": {UNTIL: CLOSED, "trash.by_owner": False}}
-
-_INDEXES: Final = (
-    IndexModel([UNTIL, "_id"], partialFilterExpression={UNTIL: {"$exists": True}}),
-    IndexModel(["owner", UNTIL, "bytes"], partialFilterExpression=BY_OWNER),
-    IndexModel(PRESERVED_UNTIL, partialFilterExpression={PRESERVED_UNTIL: {"$exists": True}}),
-    IndexModel([f"{SAVED_FIELDS}.report_kinds", "_id"], partialFilterExpression=REPORTED_IN_TRASH),
-    IndexModel([f"{SAVED_FIELDS}.moderation.at", "_id"], partialFilterExpression=_DECIDED_IN_TRASH),
-    IndexModel([_EMPTIED, "_id"], partialFilterExpression={_EMPTIED: True}),
-    IndexModel(
-        [_AWAITS_ARCHIVE, "_id"], partialFilterExpression={_AWAITS_ARCHIVE: {"$exists": True}}
-    ),
-)
 
 
 class MongoRetention:
@@ -57,9 +44,6 @@ class MongoRetention:
         self._photos = database["photos"]
         self._subscribers = MongoSubscriberUses(database)
         self._usage = OwnerUsage(database)
-
-    async def ensure_indexes(self) -> None:
-        await client.create_indexes(self._photos, _INDEXES)
 
     def expired(self, now: datetime) -> AsyncIterator[str]:
         """Yield the ids of the photos whose trash period has expired and that are not preserved."""
@@ -105,7 +89,7 @@ class MongoRetention:
         """Make the photo GONE. If there is an archive, add the id to ``emptied``."""
         update: Document = {"$unset": {"trash": ""}}
         if await self._subscribers.last("archive"):  # this installation has used an archive
-            update["$set"] = {_EMPTIED: True}
+            update["$set"] = {EMPTIED: True}
         await client.update_one(self._photos, _in_trash(tombstone), update)
 
     async def withdraw_from_owner(self, tombstone: Photo) -> None:
@@ -116,18 +100,18 @@ class MongoRetention:
 
     def emptied(self) -> AsyncIterator[str]:
         """Yield the ids of the emptied photos whose archived copies may have to be removed."""
-        return self._ids({_EMPTIED: True})
+        return self._ids({EMPTIED: True})
 
     async def forget_emptied(self, photo_id: str) -> None:
         """Remove a photo from ``emptied``, after the archive has removed its copies if required."""
-        await client.update_one(self._photos, {"_id": photo_id}, {"$unset": {_EMPTIED: ""}})
+        await client.update_one(self._photos, {"_id": photo_id}, {"$unset": {EMPTIED: ""}})
 
     def with_former_originals(self, *, awaits_archive: bool) -> AsyncIterator[str]:
         """Yield the ids of the photos that have a former original.
 
         *awaits_archive* selects the files that the archive has yet to copy, or else the others.
         """
-        return self._ids({_AWAITS_ARCHIVE: awaits_archive})
+        return self._ids({AWAITS_ARCHIVE: awaits_archive})
 
     async def note_archived(self, photo_id: str, key: str) -> None:
         """Record that the archive has copied the former original *key*, or found it lost."""

@@ -5,20 +5,27 @@ The keys of labels are also renewed when PHOTO_ALLOWED_LABELS has changed.
 """
 
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import datetime
 from typing import Any, Final
 
 import structlog
 from bson.errors import InvalidId
 from pymongo import ASCENDING, UpdateOne
-from pymongo.errors import OperationFailure
 
 from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.index_keys import PRESET, SOURCES, keys_of
 from photo_pipeline.domain.values.search.label_rules import allowed_labels
 from photo_pipeline.domain.values.search.terms import SearchTerms
-from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors, update_one
+from photo_pipeline.errors import IndexMissingError
+from photo_pipeline.storage.mongo.client import (
+    Database,
+    Document,
+    find_all,
+    mongo_errors,
+    update_one,
+)
 from photo_pipeline.storage.mongo.long_values import LongValues
 from photo_pipeline.storage.mongo.photo_changes import search_fields
 from photo_pipeline.storage.mongo.queries.paging import read_pages
@@ -26,7 +33,6 @@ from photo_pipeline.storage.mongo.queries.photo_indexes import (
     BY_KEY,
     NAME_KEY,
     OLD_KEYS,
-    OLD_KEYS_PREFIX,
     WITH_OLD_KEYS,
     WITHOUT_KEYS,
 )
@@ -42,7 +48,6 @@ _FIELDS: Final = (*SOURCES, "listed_as", "found_by", NAME_KEY, "revision", *TAG_
 _LABEL_SCAN: Final = {"_id": "allowed labels"}
 """This document has the allowed ``labels`` of the latest scan, and the id ``after`` which the scan
 resumes. That id is null when the scan has ended."""
-_INDEX_NOT_FOUND: Final = 27  # MongoDB's error code
 _UNREADABLE: Final = (ValueError, LookupError, TypeError, AttributeError, InvalidId)
 
 
@@ -53,18 +58,6 @@ class MongoSearchKeys:
         self._collection = database["photos"]
         self._installation = database["installation"]
         self._long_values = LongValues(database)
-
-    async def drop_former_indexes(self) -> None:
-        """Drop the indexes of outdated photos that former versions of the keys have left."""
-        with mongo_errors():
-            for name in await self._collection.index_information():
-                if not name.startswith(OLD_KEYS_PREFIX) or name == OLD_KEYS:
-                    continue
-                try:
-                    await self._collection.drop_index(name)
-                except OperationFailure as error:
-                    if error.code != _INDEX_NOT_FOUND:  # another process may have dropped it
-                        raise
 
     async def is_complete(self, *, any_version: bool = False) -> bool:
         """Return whether all photos are known to have current keys, or keys of *any_version*."""
@@ -123,12 +116,9 @@ class MongoSearchKeys:
 
     async def _find(self, query: Document, index: str, limit: int) -> list[Document] | None:
         """Return some documents, or None if *index* is not built: a scan would take too long."""
-        with mongo_errors():
-            try:
-                found = self._collection.find(query, _FIELDS, hint=index, limit=limit)
-                return await found.to_list(limit)
-            except OperationFailure:
-                return None
+        with suppress(IndexMissingError):
+            return await find_all(self._collection, query, _FIELDS, hint=index, limit=limit)
+        return None
 
     async def _correct(self, documents: list[Document]) -> int:
         """Update the *documents* whose stored keys or tags are outdated; return their number."""

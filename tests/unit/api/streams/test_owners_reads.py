@@ -7,8 +7,9 @@ import pytest
 
 from photo_pipeline.domain.photo import new_photo_id, utc_now
 from photo_pipeline.domain.values.status import NOT_DELETED
+from photo_pipeline.storage.mongo.photo_changes import short_sort_key
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.mongo.queries.photo_indexes import INDEXES
+from photo_pipeline.storage.mongo.queries.photo_indexes import INDEXES, SHORT_SORT_KEY
 from photo_pipeline.storage.photos import Selection
 from support.pipeline import World, make_photo
 
@@ -35,7 +36,8 @@ async def replayed(photos: MongoPhotos) -> list[str]:
 async def photos(world: World) -> AsyncIterator[MongoPhotos]:
     """The store with the indexes for an owner's list, which other tests do without."""
     collection = world.photos.database["photos"]
-    of_lists = [each for each in INDEXES if each.document["name"].startswith("owner_1_status_1_")]
+    wanted = ("by_owner", "owner_1_status_1_bytes_1")
+    of_lists = [each for each in INDEXES if each.document["name"] in wanted]
     names = await collection.create_indexes(of_lists)
     yield world.photos
     for name in names:
@@ -56,7 +58,8 @@ async def test_few_documents_are_examined(
 
     other = {"owner": owner, "status": "done", "revision": 1, "updated_at": utc_now() - age}
     await photos.database["photos"].insert_many(
-        {"_id": new_photo_id(), **other} for _ in range(MANY)
+        {"_id": photo_id, SHORT_SORT_KEY: short_sort_key(photo_id), **other}
+        for photo_id in (new_photo_id() for _ in range(MANY))
     )
     own_ids = []
     for minutes in (1, 2, 3):  # in the future, so that they stay recent on a slow machine

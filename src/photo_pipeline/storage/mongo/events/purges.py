@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Final, NamedTuple
 
-from pymongo import ASCENDING, DESCENDING, IndexModel, UpdateOne
+from pymongo import ASCENDING, DESCENDING, UpdateOne
 
 from photo_pipeline.domain.rules.changes import PurgeCause
 from photo_pipeline.domain.rules.runs.job import StoredJob
@@ -22,9 +22,9 @@ from photo_pipeline.storage import estimates
 from photo_pipeline.storage.mongo import client
 
 ALL_CACHES: Final = "*"
-_WAITING: Final = "purge.waiting"
-_PENDING: Final[client.Document] = {_WAITING: {"$gt": ""}}  # matches if the list has any entry
-_TAKEDOWNS_FIRST: Final = [("purge.takedown", DESCENDING), ("purge.at", ASCENDING)]
+PURGE_WAITING: Final = "purge.waiting"
+PURGE_PENDING: Final[client.Document] = {PURGE_WAITING: {"$gt": ""}}  # the list has an entry
+TAKEDOWNS_FIRST: Final = [("purge.takedown", DESCENDING), ("purge.at", ASCENDING)]
 _LEASE: Final[client.Document] = {"_id": "purges"}
 _ASSIGN_BATCH: Final = 1000  # so that one update ends within MongoDB's time limit
 
@@ -74,14 +74,7 @@ class MongoPurges:
         self._installation = database["installation"]
 
     async def ensure_indexes(self) -> None:
-        indexes = [
-            IndexModel(
-                [(_WAITING, ASCENDING), *_TAKEDOWNS_FIRST], partialFilterExpression=_PENDING
-            ),
-            IndexModel("purge.at", partialFilterExpression=_PENDING),
-            IndexModel("erasure.job", partialFilterExpression=_PENDING),
-        ]
-        await client.create_indexes(self._photos, indexes)
+        """Do nothing: ``photo_indexes`` has the indexes."""
 
     async def add(self, photo_id: str, at: datetime) -> None:
         """Record a purge for a change at the time *at*, unless a purge already covers it."""
@@ -107,14 +100,14 @@ class MongoPurges:
     async def assign(self, caches: Sequence[str], *, reassign: bool) -> None:
         """Assign new purges to *caches*. With *reassign*, also move purges from removed caches."""
         requests = [*caches, *map(_repetition, caches)]
-        unassigned: client.Document = {_WAITING: ALL_CACHES}
+        unassigned: client.Document = {PURGE_WAITING: ALL_CACHES}
         if reassign:  # include the purges that wait for a removed cache
-            waits_for_other_cache = {_WAITING: {"$elemMatch": {"$nin": requests}}}
-            unassigned = {"$and": [_PENDING, waits_for_other_cache]}
+            waits_for_other_cache = {PURGE_WAITING: {"$elemMatch": {"$nin": requests}}}
+            unassigned = {"$and": [PURGE_PENDING, waits_for_other_cache]}
         while purges := await self._find(unassigned, _ASSIGN_BATCH, order=None):
             by_id = {"_id": {"$in": [purge.photo_id for purge in purges]}}
             with client.mongo_errors():
-                await self._photos.update_many(by_id, {"$set": {_WAITING: requests}})
+                await self._photos.update_many(by_id, {"$set": {PURGE_WAITING: requests}})
             if len(purges) < _ASSIGN_BATCH:
                 break
 
@@ -123,10 +116,10 @@ class MongoPurges:
 
         The repetition of a purge is due if the photo changed before *repeat_before*.
         """
-        purges = await self._find({_WAITING: cache}, limit, _TAKEDOWNS_FIRST)
+        purges = await self._find({PURGE_WAITING: cache}, limit, TAKEDOWNS_FIRST)
         if len(purges) < limit:
-            repetitions = {_WAITING: _repetition(cache), "purge.at": {"$lte": repeat_before}}
-            purges += await self._find(repetitions, limit, _TAKEDOWNS_FIRST)
+            repetitions = {PURGE_WAITING: _repetition(cache), "purge.at": {"$lte": repeat_before}}
+            purges += await self._find(repetitions, limit, TAKEDOWNS_FIRST)
         return list(dict.fromkeys(purges))[:limit]
 
     async def _find(
@@ -144,7 +137,7 @@ class MongoPurges:
             counts_as_repetition = at <= repeat_before
             accepted = [cache, _repetition(cache)] if counts_as_repetition else [cache]
             unchanged = {"_id": photo_id, "purge.at": at}
-            updates.append(UpdateOne(unchanged, {"$pullAll": {_WAITING: accepted}}))
+            updates.append(UpdateOne(unchanged, {"$pullAll": {PURGE_WAITING: accepted}}))
         with client.mongo_errors():
             await self._photos.bulk_write(updates, ordered=False)
 
@@ -152,11 +145,13 @@ class MongoPurges:
         lease = await client.find_one(self._installation, _LEASE)
         if lease is None:
             return PurgeBacklog()
-        oldest = await self._find(_PENDING, 1, [("purge.at", ASCENDING)])
+        oldest = await self._find(PURGE_PENDING, 1, [("purge.at", ASCENDING)])
         if not oldest:
             return PurgeBacklog()
         error = next(iter(lease["errors"].values()), None)
-        return PurgeBacklog(pending=await self._count(_PENDING), oldest=oldest[0].at, error=error)
+        return PurgeBacklog(
+            pending=await self._count(PURGE_PENDING), oldest=oldest[0].at, error=error
+        )
 
     async def count_of(self, erasure: StoredJob) -> int:
         """Count the pending purges of *erasure*, and of other erasures of the same owner."""
@@ -164,9 +159,9 @@ class MongoPurges:
             if await self._installation.find_one(_LEASE) is None:  # no process has a purge URL
                 return 0
             if erasure.owner_hash is None:  # the job erases listed photos, not an owner
-                return await self._count({"_id": {"$in": erasure.photos["ids"]}, **_PENDING})
+                return await self._count({"_id": {"$in": erasure.photos["ids"]}, **PURGE_PENDING})
             job_ids = await self._jobs.distinct("_id", {"owner_hash": erasure.owner_hash})
-        return await self._count({"erasure.job": {"$in": job_ids}, **_PENDING})
+        return await self._count({"erasure.job": {"$in": job_ids}, **PURGE_PENDING})
 
     async def _count(self, query: client.Document) -> int:
         with client.mongo_errors():

@@ -26,9 +26,9 @@ from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.storage.mongo.jobs import listing_any
 from photo_pipeline.storage.mongo.owners.former_logos import FormerLogos
 from photo_pipeline.storage.mongo.photo_changes import search_fields
+from photo_pipeline.storage.mongo.queries.photo_indexes import ERASURE_IN_ARCHIVE
 from photo_pipeline.storage.mongo.reports import REFERENCES
 
-_IN_ARCHIVE: Final[client.Document] = {"erasure.in_archive": True}
 _BY_OWNER: Final[client.Document] = {"erasure.by_owner": True}
 
 _EMPTY_OWNER: Final[client.Document] = {
@@ -51,8 +51,6 @@ class MongoErasures:
         self._installation = database["installation"]
 
     async def ensure_indexes(self) -> None:
-        pending = IndexModel("erasure.in_archive", partialFilterExpression=_IN_ARCHIVE)
-        await client.create_indexes(self._photos, [pending])
         await client.create_indexes(self._database["idempotency_keys"], [IndexModel("photo_id")])
 
     async def erase_owner(self, owner: str, job_id: int) -> None:
@@ -149,7 +147,7 @@ class MongoErasures:
 
     async def pending_in_archive(self, limit: int) -> list[str]:
         """Return the ids of at most *limit* erased photos that the archive may still have."""
-        found = await client.find_all(self._photos, _IN_ARCHIVE, ["_id"], limit=limit)
+        found = await client.find_all(self._photos, ERASURE_IN_ARCHIVE, ["_id"], limit=limit)
         return [each["_id"] for each in found]
 
     async def record_archive(self, photo: Photo, error: str | None) -> None:
@@ -157,7 +155,9 @@ class MongoErasures:
         result: client.Document = {"erasure.in_archive": False}
         if error:
             result["erasure.error"] = error
-        await client.update_one(self._photos, {"_id": photo.id, **_IN_ARCHIVE}, {"$set": result})
+        await client.update_one(
+            self._photos, {"_id": photo.id, **ERASURE_IN_ARCHIVE}, {"$set": result}
+        )
 
     async def finish(self, photo: Photo, *, complete: bool) -> None:
         """Detach an erased photo from its batch and, if the erasure is *complete*, its owner."""

@@ -7,14 +7,15 @@ in an owner's index without the status. The read concern "snapshot" would need a
 """
 
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import timedelta
 from operator import itemgetter
 from typing import Final
 
 from pymongo import ASCENDING, DESCENDING
-from pymongo.errors import OperationFailure
 
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.errors import IndexMissingError
 from photo_pipeline.storage.mongo.client import (
     TIMEOUT_MS,
     Collection,
@@ -23,7 +24,6 @@ from photo_pipeline.storage.mongo.client import (
     find_all,
     mongo_errors,
 )
-from photo_pipeline.storage.mongo.queries.photo_indexes import BAD_HINT
 from photo_pipeline.storage.mongo.queries.recent_changes import BY_CHANGE, smaller_index
 
 _LONGEST_WRITE: Final = timedelta(milliseconds=TIMEOUT_MS)  # ``updated_at`` is set before a write
@@ -100,12 +100,8 @@ def _up_to(last: Document, sort: _Sort) -> Document:
 async def _changed_ids(photos: Collection, query: Document, index: _Sort) -> set[str]:
     """Return the ids of the matching photos; none while a new database has no indexes yet."""
     cursor = photos.find(query, ["_id"], hint=index, batch_size=_IDS_PER_BATCH)
-    with mongo_errors():
-        try:
-            return {document["_id"] for document in await cursor.to_list(None)}
-        except OperationFailure as error:
-            if error.code != BAD_HINT:
-                raise
+    with suppress(IndexMissingError), mongo_errors():
+        return {document["_id"] for document in await cursor.to_list(None)}
     return set()
 
 

@@ -9,31 +9,28 @@ a better one.
 
 import asyncio
 from collections.abc import Iterator
-from typing import Final
+from contextlib import suppress
+from typing import Any, Final
 
-from pymongo import ASCENDING, DESCENDING
-from pymongo.errors import OperationFailure
+from pymongo import ASCENDING, DESCENDING, IndexModel
 
 from photo_pipeline.domain.values.search.taken_order import TakenKey
 from photo_pipeline.domain.values.texts.fields import TAKEN_AT
+from photo_pipeline.errors import IndexMissingError
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
-from photo_pipeline.storage.mongo.queries.photo_indexes import BAD_HINT, KEYS, SHORT_SORT_KEY
-from photo_pipeline.storage.mongo.queries.photo_selection import TAGS
+from photo_pipeline.storage.mongo.queries.photo_indexes import (
+    LIST_INDEXES,
+    SHORT_SORT_KEY,
+)
 from photo_pipeline.storage.mongo.queries.sharding import count_stages, for_counting
 from photo_pipeline.storage.mongo.queries.taken_order import TakenDirection, taken_ranges
-from photo_pipeline.storage.mongo.queries.upload_order import has_keys, shortened
+from photo_pipeline.storage.mongo.queries.upload_order import within
 
 MAX_CANDIDATES: Final = 5000
 """Checking this many photos takes 30 ms from the cache, and up to ten times as long from disk."""
 
 _WITH_STATUS: Final = ("owner", "position.stage")  # their indexes also contain the status
-_IN_UPLOAD_ORDER: Final = frozenset(
-    {"status", *_WITH_STATUS, TAGS, "found.faces", "found.colours", "origin.ai", "alt_text"}
-    | {"error.code", "error.fingerprint"}
-)
-"""The fields with indexes in the order of the uploads; see ``photo_indexes.py``."""
-
-_INDEXED: Final = _IN_UPLOAD_ORDER | {KEYS, TAKEN_AT, "sha256", "_id"}
+_INDEXED: Final = frozenset({*LIST_INDEXES[SHORT_SORT_KEY], TAKEN_AT, "sha256", "_id"})
 _TIME_DIGITS: Final = 12  # a sort key begins with the time in hex
 
 
@@ -41,26 +38,13 @@ async def upload_horizon(
     photos: Collection, matching: Document, bounds: Document, *, oldest_first: bool
 ) -> str | None:
     """Return the sort key at which a search within *bounds* stops, or None if it need not stop."""
-    terms = list(_terms(matching))
     if matching.keys() <= {"status", "owner"}:  # one index has exactly these photos
         return None
-    # A term has a horizon only if its index is sorted like the query. A query with search keys
-    # (such as words) sorts by SHORT_SORT_KEY, which only the index of those keys contains.
-    if has_keys(matching):
-        ordered_terms = [term for term in terms if has_keys({"$and": [term]})]
-    else:
-        ordered_terms = [term for term in terms if term.keys() <= _IN_UPLOAD_ORDER]
-    other_terms = [term for term in terms if term not in ordered_terms]
-    if await _any_rare(photos, other_terms):
+    order = SHORT_SORT_KEY, ASCENDING if oldest_first else DESCENDING
+    sort_key = await _farthest(photos, list(_terms(matching)), within({}, bounds), order)
+    if sort_key is None:
         return None
-    direction = ASCENDING if oldest_first else DESCENDING
-    times = await asyncio.gather(
-        *(_horizon_time(photos, term, bounds, direction) for term in ordered_terms)
-    )
-    if None in times:  # a term has few enough photos, or its index is not built yet
-        return None
-    farthest = max if oldest_first else min  # the rarest term reaches farthest
-    hex_time = farthest(filter(None, times))
+    hex_time = str(sort_key)[:_TIME_DIGITS]
     # Build a UUID from the time alone, because the real id may be that of another owner's photo.
     rest_of_id = "ffff-ffff-ffffffffffff" if oldest_first else "0000-0000-000000000000"
     return f"{hex_time[:8]}-{hex_time[8:]}-{rest_of_id}"
@@ -85,11 +69,11 @@ async def taken_horizon(
     index_query = {name: value for name, value in matching.items() if name in indexed_fields}
     other_terms = [term for term in _terms(matching) if not term.keys() <= index_query.keys()]
     if bounds:
-        other_terms.append({"_id": bounds})
+        other_terms.append(within({}, bounds))
     index_suffices = index_query == matching and not bounds
     if index_suffices or await _any_rare(photos, other_terms):
         return None
-    index = "by_owner_taken" if "owner" in index_query else "by_taken"
+    index = LIST_INDEXES[TAKEN_AT]["owner" if "owner" in index_query else "status"]
     for query, order in taken_ranges(index_query, direction, after):
         if candidate := await _last_candidate(photos, query, order, index):
             sort_field, _ = order[0]
@@ -124,39 +108,35 @@ async def _any_rare(photos: Collection, terms: list[Document]) -> bool:
     return any(not count or count[0]["photos"] < MAX_CANDIDATES for count in counts)
 
 
-async def _horizon_time(
-    photos: Collection, term: Document, bounds: Document, direction: int
-) -> str | None:
-    """Return the time, in hex, at which *term* reaches MAX_CANDIDATES photos, or None."""
-    # A photo's sort key is its id, or ``listed_as`` for a direct upload, so search both indexes.
-    is_set: Document = {"$gt": ""}
-    ranges = {"_id": bounds, "listed_as": {**is_set, **bounds}}
-    if KEYS in term:
-        ranges = {SHORT_SORT_KEY: shortened(bounds)}
-    times = []
-    for field, field_bounds in ranges.items():
-        index = [*((name, ASCENDING) for name in term), (field, DESCENDING)]
-        query = {**term, field: field_bounds} if field_bounds else term
-        if candidate := await _last_candidate(photos, query, [(field, direction)], index):
-            hex_digits = str(candidate[field]).replace("-", "")
-            times.append(hex_digits[:_TIME_DIGITS])
-    nearest = min if direction == ASCENDING else max
-    return nearest(times, default=None)
+async def _farthest(
+    photos: Collection, terms: list[Document], remaining: Document, order: tuple[str, int]
+) -> Any:
+    """Return the value of the sort field at which the rarest term has MAX_CANDIDATES photos.
+
+    Only the *remaining* photos count. Return None if the search need not stop.
+    """
+    sort_field, direction = order
+    indexes = LIST_INDEXES[sort_field]
+    ordered_terms = [term for term in terms if term.keys() <= indexes.keys()]
+    if await _any_rare(photos, [term for term in terms if term not in ordered_terms]):
+        return None
+    searches = []
+    for term in ordered_terms:
+        field, *_ = term
+        searches.append(_last_candidate(photos, term | remaining, [order], indexes[field]))
+    values = [each[sort_field] for each in await asyncio.gather(*searches) if each]
+    if len(values) < len(searches):  # a term has few enough photos, or its index is not built yet
+        return None
+    return max(values) if direction == ASCENDING else min(values)
 
 
 async def _last_candidate(
-    photos: Collection,
-    query: Document,
-    order: list[tuple[str, int]],
-    index: str | list[tuple[str, int]],
+    photos: Collection, query: Document, order: list[tuple[str, int]], index: IndexModel
 ) -> Document | None:
     """Return the sort fields of photo number MAX_CANDIDATES; None also if *index* is not built."""
     fields = {"_id": False} | {field: True for field, _ in order}
     photos = for_counting(photos)
-    with mongo_errors():
-        try:
-            return await photos.find_one(query, fields, sort=order, skip=MAX_CANDIDATES, hint=index)
-        except OperationFailure as error:
-            if error.code != BAD_HINT:
-                raise
+    with suppress(IndexMissingError), mongo_errors():
+        hint = index.document["name"]
+        return await photos.find_one(query, fields, sort=order, skip=MAX_CANDIDATES, hint=hint)
     return None

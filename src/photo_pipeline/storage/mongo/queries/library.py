@@ -8,6 +8,7 @@ from pymongo import DESCENDING
 from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors, one_or_any
+from photo_pipeline.storage.mongo.queries.photo_indexes import SHORT_SORT_KEY
 from photo_pipeline.storage.mongo.queries.photo_selection import owned_by
 
 SAMPLE_SIZE: Final = 1000
@@ -51,7 +52,7 @@ class Library:
         """Return status, batch, tags and verdict of random photos, or of the newest of *owners*."""
         if owners is not None:
             own = {**owned_by(owners), "status": one_or_any(NOT_DELETED)}
-            newest = {"$sort": {"_id": DESCENDING}}
+            newest = {"$sort": {SHORT_SORT_KEY: DESCENDING}}
             return await self._read({"$match": own}, newest, {"$limit": SAMPLE_SIZE})
         if time.monotonic() >= self._sample_until:
             self._sample = await self._read({"$sample": {"size": SAMPLE_SIZE}})

@@ -8,7 +8,7 @@ from typing import Final
 
 import pymongo
 from pymongo import DESCENDING
-from pymongo.errors import OperationFailure, PyMongoError
+from pymongo.errors import PyMongoError
 
 from photo_pipeline.domain.rules.index_keys import preset_key
 from photo_pipeline.domain.rules.reports import ReviewCause
@@ -16,7 +16,7 @@ from photo_pipeline.domain.values.moderation import WAITING, Verdict
 from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
 from photo_pipeline.domain.values.texts.fields import TAKEN_AT
 from photo_pipeline.domain.views.review_item import MAX_COUNTED
-from photo_pipeline.errors import StoreUnavailableError
+from photo_pipeline.errors import IndexMissingError, StoreUnavailableError
 from photo_pipeline.storage import estimates
 from photo_pipeline.storage.estimates import Estimate
 from photo_pipeline.storage.mongo.client import (
@@ -28,16 +28,20 @@ from photo_pipeline.storage.mongo.client import (
 )
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.queries.library import Library
-from photo_pipeline.storage.mongo.queries.photo_indexes import BAD_HINT, BY_END, KEYS, WAS_REJECTED
-from photo_pipeline.storage.mongo.queries.photo_selection import (
+from photo_pipeline.storage.mongo.queries.photo_indexes import (
+    BY_END,
+    KEYS,
     TAGS,
+    WAS_REJECTED,
+)
+from photo_pipeline.storage.mongo.queries.photo_selection import (
     owned_by,
     page_bounds,
     query_for,
 )
 from photo_pipeline.storage.mongo.queries.review import HELD, ONLY_REPORTED, reported_in_trash
 from photo_pipeline.storage.mongo.queries.sharding import count_stages, for_counting
-from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder
+from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder, within
 from photo_pipeline.storage.photos import MAX_TAGS, Ended, Selection
 
 COUNT_TIMEOUT_S: Final = 2.0
@@ -98,11 +102,13 @@ class MongoPhotoCounts:
         return shares
 
     async def between(self, begin: str, end: str) -> int | None:
-        return await _unless_too_slow(self._order.count_between(begin, end))
+        await self._order.complete()
+        between = within({"status": {"$in": list(NOT_DELETED)}}, {"$gte": begin, "$lt": end})
+        return await _unless_too_slow(self._difference(between, None))
 
     async def selected(self, selection: Selection) -> int | None:
-        matching = await query_for(selection, self._collection)
-        bounds = page_bounds(selection)
+        await self._order.complete()
+        matching = within(await query_for(selection, self._collection), page_bounds(selection))
         deleted_matches: Document | None = None
         has_search_terms = "$and" in matching
         # If the condition reads the documents anyway, the status costs nothing more. The index of
@@ -115,20 +121,14 @@ class MongoPhotoCounts:
             if not selection.all_tags:  # a deleted photo has no tags
                 deleted_matches = {**matching, "status": PhotoStatus.DELETED}
             del matching["status"]
-        return await _unless_too_slow(self._difference(matching, deleted_matches, bounds))
+        return await _unless_too_slow(self._difference(matching, deleted_matches))
 
-    async def _difference(
-        self, matching: Document, without: Document | None, bounds: Document
-    ) -> int:
+    async def _difference(self, matching: Document, without: Document | None) -> int:
         with mongo_errors():
-            count = await self._count(matching, bounds)
+            count = await self._for_counting.count_documents(matching)
             if without:
-                count -= await self._count(without, bounds)
+                count -= await self._for_counting.count_documents(without)
         return count
-
-    async def _count(self, matching: Document, bounds: Document) -> int:
-        queries = self._order.queries(matching, bounds)
-        return sum([await self._for_counting.count_documents(query) for query, _ in queries])
 
     async def of_batches(
         self, batches: Sequence[str], *, owners: tuple[str, ...] | None = None
@@ -174,15 +174,13 @@ class MongoPhotoCounts:
         failed = {"status": PhotoStatus.FAILED, **between}
         times = {"finished_at": True, "created_at": True, "_id": False}  # as in the index
         latest = self._for_counting.find({**done, "run": 1}, times, sort=_LATEST, hint=BY_END)
-        with mongo_errors():
-            try:
+        try:
+            with mongo_errors():
                 done_count = await self._for_counting.count_documents(done, hint=BY_END)
                 failed_count = await self._for_counting.count_documents(failed, hint=BY_END)
                 sample = await latest.limit(DURATION_SAMPLE).to_list(DURATION_SAMPLE)
-            except OperationFailure as error:
-                if error.code == BAD_HINT:  # the index is not built yet
-                    return None
-                raise
+        except IndexMissingError:
+            return None
         durations = [each["finished_at"] - each["created_at"] for each in sample]
         typical_s = median_low(durations).total_seconds() if durations else None
         return Ended(done_count, failed_count, typical_s)

@@ -23,6 +23,7 @@ from photo_pipeline.storage.mongo.queries.photo_indexes import (
     HIDING_JOBS,
     KEYS,
     MADE_WITH_AI,
+    TAGS,
     WITHOUT_ALT_TEXT,
 )
 from photo_pipeline.storage.mongo.queries.public_photos import public_condition
@@ -37,8 +38,6 @@ MAX_LABELS: Final = 150
 """The limit per word. From 200 values on, MongoDB sorts all photos instead of merging ranges."""
 
 KEYS_PER_READ: Final = 50  # index keys per query, when a prefix is expanded to words
-
-TAGS: Final = "found.tags"
 
 
 async def query_for(selection: Selection, photos: Collection) -> Document:

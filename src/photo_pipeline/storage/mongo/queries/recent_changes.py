@@ -8,10 +8,9 @@ from datetime import datetime
 from typing import Final
 
 from pymongo import ASCENDING
-from pymongo.errors import OperationFailure
 
+from photo_pipeline.errors import IndexMissingError
 from photo_pipeline.storage.mongo.client import Collection, Document, Order, mongo_errors
-from photo_pipeline.storage.mongo.queries.photo_indexes import BAD_HINT
 from photo_pipeline.storage.mongo.queries.sharding import for_counting
 
 BY_CHANGE: Final = [("updated_at", ASCENDING)]
@@ -30,17 +29,15 @@ async def smaller_index(photos: Collection, query: Document, since: datetime) ->
     if "owner" not in query:
         return None
     count = for_counting(photos).count_documents
-    with mongo_errors():
-        try:
+    try:
+        with mongo_errors():
             recent = {"updated_at": {"$gte": since}}
             changed = await count(recent, hint=BY_CHANGE, limit=MAX_COUNTED)
             if changed <= FEW_CHANGES:
                 return BY_CHANGE
             owned = await count({"owner": query["owner"]}, hint=BY_OWNER, limit=changed)
-        except OperationFailure as error:
-            if error.code != BAD_HINT:
-                raise
-            return None
+    except IndexMissingError:
+        return None
     if owned < changed:
         return BY_OWNER
     return BY_CHANGE if changed < MAX_COUNTED else None
