@@ -15,6 +15,7 @@ from typing import Final
 from pymongo import ASCENDING, DESCENDING
 
 from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.rules.publication import PUBLISHED_AT
 from photo_pipeline.errors import IndexMissingError
 from photo_pipeline.storage.mongo.client import (
     TIMEOUT_MS,
@@ -24,6 +25,7 @@ from photo_pipeline.storage.mongo.client import (
     find_all,
     mongo_errors,
 )
+from photo_pipeline.storage.mongo.queries.index_choice import index_for_list
 from photo_pipeline.storage.mongo.queries.recent_changes import BY_CHANGE, smaller_index
 
 _LONGEST_WRITE: Final = timedelta(milliseconds=TIMEOUT_MS)  # ``updated_at`` is set before a write
@@ -49,12 +51,12 @@ async def find_photos(
     same owners can share a *changes_index* from ``index_for_changes``.
     """
     if not _photos_can_move(query):
-        return await find_all(photos, query, fields, sort=sort, limit=limit)
+        return await _find(photos, query, fields, sort, limit)
     index = changes_index or await index_for_changes(photos, query)
     size = limit
     while True:
         since = utc_now() - _LONGEST_WRITE
-        page = await find_all(photos, query, fields, sort=sort, limit=size)
+        page = await _find(photos, query, fields, sort, size)
         is_last_page = len(page) < size
         conditions = [query, {"updated_at": {"$gte": since}}]
         if not is_last_page:
@@ -66,6 +68,15 @@ async def find_photos(
         if is_last_page or len(page) >= limit:
             return page[:limit]
         size *= 2  # repeated photos took the place of others, and a short page would end a list
+
+
+async def _find(
+    photos: Collection, query: Document, fields: Fields, sort: _Sort, limit: int
+) -> list[Document]:
+    if index := index_for_list(query, sort):
+        with suppress(IndexMissingError):  # a new database has no indexes yet
+            return await find_all(photos, query, fields, sort=sort, limit=limit, hint=index)
+    return await find_all(photos, query, fields, sort=sort, limit=limit)
 
 
 async def index_for_changes(photos: Collection, query: Document) -> _Sort:
@@ -80,7 +91,7 @@ def _photos_can_move(query: Document) -> bool:
         case {"status": {"$in": [_]}}:  # a photo with a new status no longer matches
             return False
         case {"owner": str(), "folder": str()}:  # the indexes of a folder lack the status
-            return False
+            return PUBLISHED_AT in query  # they lack that order too, so MongoDB may take another
         case _:
             return True
 

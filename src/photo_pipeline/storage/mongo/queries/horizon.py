@@ -14,7 +14,9 @@ from typing import Any, Final
 
 from pymongo import ASCENDING, DESCENDING, IndexModel
 
-from photo_pipeline.domain.values.search.taken_order import TakenKey
+from photo_pipeline.domain.rules.publication import PUBLISHED_AT
+from photo_pipeline.domain.values.search.published_order import EPOCH, PublishedKey
+from photo_pipeline.domain.values.search.taken_order import FIRST_ID, TakenKey
 from photo_pipeline.domain.values.texts.fields import TAKEN_AT
 from photo_pipeline.errors import IndexMissingError
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
@@ -82,6 +84,20 @@ async def taken_horizon(
             # This range is sorted by id, because its photos have the same time, or no time.
             return TakenKey(query[TAKEN_AT] or "", candidate["_id"])
     return None
+
+
+async def published_horizon(
+    photos: Collection, matching: Document, bounds: Document, after: PublishedKey | None
+) -> PublishedKey | None:
+    """Return the position at which a search by publication stops, or None if it need not stop."""
+    if matching.keys() <= {"status", "owner", PUBLISHED_AT} and not bounds:
+        return None
+    terms = list(_terms(matching))
+    if bounds:
+        terms.append(within({}, bounds))
+    times = {"$gte": EPOCH, "$lt": after.published_at} if after else {"$gte": EPOCH}
+    time = await _farthest(photos, terms, {PUBLISHED_AT: times}, (PUBLISHED_AT, DESCENDING))
+    return None if time is None else PublishedKey(time, FIRST_ID)  # after all photos of that time
 
 
 def _terms(matching: Document) -> Iterator[Document]:

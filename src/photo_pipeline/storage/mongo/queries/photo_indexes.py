@@ -4,14 +4,15 @@ An index keeps its definition. To change it, give it a new name, and add the old
 """
 
 from collections.abc import Mapping, Sequence
-from datetime import UTC, datetime
 from typing import Final
 
 from pymongo import DESCENDING, IndexModel
 from pymongo.errors import OperationFailure
 
 from photo_pipeline.domain.rules.index_keys import KEYS_VERSION
+from photo_pipeline.domain.rules.publication import PUBLISHED_AT
 from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
+from photo_pipeline.domain.values.search.published_order import EPOCH
 from photo_pipeline.domain.values.texts.fields import TAKEN_AT
 from photo_pipeline.storage.mongo import client, retention
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
@@ -44,6 +45,8 @@ WITH_OLD_KEYS: Final[Document] = {f"{KEYS}.0": {"$gt": KEYS_VERSION}}
 SHORT_SORT_KEY: Final = "short_place"
 """The sort key as 12 bytes, by which all lists in upload order are sorted. An index repeats it for
 each of a photo's 20 or so search keys, so the text form would double the size of that index."""
+
+PUBLISHED: Final[Document] = {PUBLISHED_AT: {"$gte": EPOCH}}
 
 NAME_KEY: Final = "name_key"
 """The sort key of the file name."""
@@ -86,6 +89,8 @@ def _index(name: str, *keys: str | tuple[str, int], only: Document | None = None
 _NEWEST: Final = (SHORT_SORT_KEY, DESCENDING)
 _BY_UPLOAD: Final = ("status", _NEWEST, "_id", *RESTRICTIONS)  # a job reads only the ids
 _BY_TAKEN: Final = ("status", (TAKEN_AT, DESCENDING), ("_id", DESCENDING), *RESTRICTIONS)
+_LATEST_PUBLISHED: Final = ((PUBLISHED_AT, DESCENDING), _NEWEST)
+_BY_PUBLICATION: Final = ("status", *_LATEST_PUBLISHED, *RESTRICTIONS)
 _WILDCARD: Final = IndexModel(
     ["$**", _NEWEST], name=BY_VALUE, wildcardProjection=dict.fromkeys(VALUES, 1)
 )
@@ -104,6 +109,14 @@ LIST_INDEXES: Final[Mapping[str, Mapping[str, IndexModel]]] = {
     TAKEN_AT: {  # includes photos without a date, which sort last
         "status": _index("taken_by_status", *_BY_TAKEN),
         "owner": _index("taken_by_owner", "owner", *_BY_TAKEN, only=_with("owner")),
+    },
+    PUBLISHED_AT: {
+        "status": _index("published_by_status", *_BY_PUBLICATION, only=PUBLISHED),
+        "owner": _index(
+            "published_by_owner", "owner", *_BY_PUBLICATION, only=PUBLISHED | _with("owner")
+        ),
+        TAGS: _index("published_by_tag", TAGS, *_LATEST_PUBLISHED, only=PUBLISHED),
+        KEYS: _index("published_by_key", KEYS, *_LATEST_PUBLISHED, only=PUBLISHED),
     },
 }
 """For the field by which a list is sorted, and the field of a term: the index in that order."""
@@ -135,7 +148,7 @@ INDEXES: Final[Sequence[IndexModel]] = (
     IndexModel(  # covers the counts of recently finished photos
         ["status", ("finished_at", DESCENDING), "run", "created_at"],
         name=BY_END,
-        partialFilterExpression={"finished_at": {"$gt": datetime.fromtimestamp(0, UTC)}},
+        partialFilterExpression={"finished_at": {"$gt": EPOCH}},
     ),
     # Covers the first query of near_duplicates, so that it reads no documents of the many photos
     # that share a part of the hash.

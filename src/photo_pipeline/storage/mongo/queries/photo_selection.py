@@ -23,6 +23,7 @@ from photo_pipeline.storage.mongo.queries.photo_indexes import (
     HIDING_JOBS,
     KEYS,
     MADE_WITH_AI,
+    PUBLISHED,
     TAGS,
     WITHOUT_ALT_TEXT,
 )
@@ -55,6 +56,7 @@ async def query_for(selection: Selection, photos: Collection) -> Document:
     )
     matching |= {field: one_or_any(value) for field, value in optional if value is not None}
     matching |= _taken(selection)
+    matching |= _published(selection)
     matching |= _deleted(selection)
     if selection.ai:
         matching |= MADE_WITH_AI
@@ -100,6 +102,10 @@ def _taken(selection: Selection) -> Document:
     if selection.undated:
         return {TAKEN_AT: None}
     return {}
+
+
+def _published(selection: Selection) -> Document:
+    return PUBLISHED if selection.by_published else {}
 
 
 def _deleted(selection: Selection) -> Document:

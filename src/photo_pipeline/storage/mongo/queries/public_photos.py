@@ -2,7 +2,7 @@
 
 This is ``Photo.public`` as a query; ``tests/integration/queries/test_public.py`` compares the two.
 The result is not stored in the status document, because every change of a photo would have to
-update it. No index serves the condition, so MongoDB checks each photo that the other terms select.
+update it. Some indexes rule out private and held photos; MongoDB reads the others to check them.
 """
 
 from typing import Final
@@ -91,7 +91,8 @@ HAS_UNRESTRICTED_RENDITION: Final[Document] = {
 """The access of some rendition is PUBLIC or SIGNED."""
 
 _IS_PUBLIC: Final[Document] = {
-    "$nor": [{"private": True}, _IS_SIGNED],
+    "private": {"$ne": True},  # not in $nor, where an index could not check it
+    "$nor": [_IS_SIGNED],
     "$and": [HAS_UNRESTRICTED_RENDITION],
 }
 
