@@ -152,6 +152,10 @@ QUESTIONS: Mapping[str, tuple[str, Arguments]] = {
         "counts.selected",
         lambda _: (Selection(statuses=NOT_DELETED, words=("jpg",), **ONE_MONTH),),
     ),
+    "by publication": ("page", listed(by_published=True)),
+    "by publication, of a small owner": ("page", listed(by_published=True, owners=("user-77",))),
+    "by publication, with a rare tag": ("page", listed(by_published=True, any_tag="rare")),
+    "frequent tags": ("counts.frequent_tags", listed(any_tag="rare")),
     "ids": ("ids", lambda _: (Selection(statuses=NOT_DELETED, words=("harb",)),)),
     "ids in the trash": ("trashed_ids", lambda _: (Selection(statuses=NOT_DELETED), EVER)),
     "folders": ("folders", lambda _: (Selection(statuses=NOT_DELETED, words=("harb",)),)),
@@ -281,7 +285,7 @@ async def test_no_query_costs_more_than_it_finds(question: str, crowd: Crowd) ->
     for plan in plans:
         details = (plan.get("planSummary"), plan["command"])
         assert "COLLSCAN" not in plan.get("planSummary", ""), details
-        if question != "by id":  # it sorts the photos that it names
+        if question not in ("by id", "frequent tags"):  # these sort only their results
             assert not (plan.get("hasSortStage") and plan.get("keysExamined")), details
     assert documents <= 2 * found + 1
     assert keys <= 2 * (found + len(NOT_DELETED)) + ALLOWED.get(question, 0)

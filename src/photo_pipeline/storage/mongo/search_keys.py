@@ -15,7 +15,7 @@ from pymongo import ASCENDING, UpdateOne
 
 from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.rules.index_keys import PRESET, SOURCES, keys_of
+from photo_pipeline.domain.rules.index_keys import PRESET, SOURCES, keys_of, source_fields
 from photo_pipeline.domain.values.search.label_rules import allowed_labels
 from photo_pipeline.domain.values.search.terms import SearchTerms
 from photo_pipeline.errors import IndexMissingError
@@ -44,7 +44,8 @@ BATCH_SIZE: Final = 200
 
 _FACTS: Final = ("tags", "labels", "groups", "objects", "faces.box")  # they make ``found.tags``
 TAG_FACTS: Final = tuple(f"stages.{DETECT}.facts.{fact}" for fact in _FACTS)
-_FIELDS: Final = (*SOURCES, "listed_as", "found_by", NAME_KEY, "revision", *TAG_FACTS)
+_SOURCE_FIELDS: Final = source_fields(SOURCES)
+_FIELDS: Final = (*_SOURCE_FIELDS, "listed_as", "found_by", NAME_KEY, "revision", *TAG_FACTS)
 _LABEL_SCAN: Final = {"_id": "allowed labels"}
 """This document has the allowed ``labels`` of the latest scan, and the id ``after`` which the scan
 resumes. That id is null when the scan has ended."""

@@ -7,7 +7,7 @@ from statistics import median_low
 from typing import Final
 
 import pymongo
-from pymongo import DESCENDING
+from pymongo import ASCENDING, DESCENDING
 from pymongo.errors import PyMongoError
 
 from photo_pipeline.domain.rules.index_keys import preset_key
@@ -42,7 +42,7 @@ from photo_pipeline.storage.mongo.queries.photo_selection import (
 from photo_pipeline.storage.mongo.queries.review import HELD, ONLY_REPORTED, reported_in_trash
 from photo_pipeline.storage.mongo.queries.sharding import count_stages, for_counting
 from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder, within
-from photo_pipeline.storage.photos import MAX_TAGS, Ended, Selection
+from photo_pipeline.storage.photos import MAX_TAGGED, MAX_TAGS, Ended, Selection
 
 COUNT_TIMEOUT_S: Final = 2.0
 """Enough for half a million photos with one word, or tens of thousands with several common
@@ -223,6 +223,29 @@ class MongoPhotoCounts:
                 counts[verdict] = await self._collection.count_documents(query, limit=MAX_COUNTED)
         return counts
 
+    async def frequent_tags(self, selection: Selection, limit: int) -> Mapping[str, int] | None:
+        await self._order.complete()
+        matching = within(await query_for(selection, self._collection), page_bounds(selection))
+        return await _unless_too_slow(self._most_frequent_tags(matching, limit))
+
+    async def _most_frequent_tags(self, matching: Document, limit: int) -> Mapping[str, int]:
+        by_tag: list[Document] = [
+            {"$unwind": f"${TAGS}"},
+            {"$group": {"_id": f"${TAGS}", "count": {"$sum": 1}}},
+            {"$sort": {"count": DESCENDING, "_id": ASCENDING}},
+            {"$limit": limit},
+        ]
+        pipeline: list[Document] = [
+            {"$match": matching},
+            {"$limit": MAX_TAGGED + 1},
+            {"$project": {TAGS: True}},
+            {"$facet": {"tags": by_tag, "beyond_limit": [{"$skip": MAX_TAGGED}]}},
+        ]
+        with mongo_errors():
+            (result,) = await self._collection.aggregate(pipeline).to_list(None)
+        count_type = Estimate if result["beyond_limit"] else int
+        return {each["_id"]: count_type(each["count"]) for each in result["tags"]}
+
     async def by_tag(
         self, prefix: str, others: Sequence[str] = (), *, owners: tuple[str, ...] | None = None
     ) -> Mapping[str, int]:
@@ -300,7 +323,7 @@ def _count_pipeline(query: Document, number: int, limit: int | None) -> list[Doc
     return [*count_stages(query, limit), {"$set": {"query": number}}]
 
 
-async def _unless_too_slow(counting: Awaitable[int]) -> int | None:
+async def _unless_too_slow[T](counting: Awaitable[T]) -> T | None:
     """Return the result of *counting*, or None if it takes longer than COUNT_TIMEOUT_S."""
     try:
         with pymongo.timeout(COUNT_TIMEOUT_S):

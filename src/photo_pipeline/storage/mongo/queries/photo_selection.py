@@ -8,7 +8,7 @@ import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from photo_pipeline.domain.rules.index_keys import SOURCES, picture_key, preset_key, source_of
+from photo_pipeline.domain.rules.index_keys import SOURCES, picture_key, preset_key, text_of
 from photo_pipeline.domain.values.search.plurals import other_numbers
 from photo_pipeline.domain.values.search.taken_order import AFTER_PERIOD
 from photo_pipeline.domain.values.search.words import split_words
@@ -202,19 +202,15 @@ def _visitor_conditions(selection: Selection) -> list[Document]:
     if not selection.for_visitors:
         return []
     conditions = [_visible_word(word, selection) for word in selection.words]
-    conditions += [_has_visible_value(keys) for keys in selection.keys]
+    conditions += [_shows(text) for keys in selection.keys if (text := text_of(keys[0]))]
     if selection.without_alt_text:
         is_readable = readable_condition(ALT_TEXT)
         conditions.append({"$or": [WITHOUT_ALT_TEXT, {"$nor": [is_readable]}]})
     return conditions
 
 
-def _has_visible_value(keys: Sequence[str]) -> Document:
-    """Return the condition for photos that show the text from which the exact *keys* come."""
-    source = source_of(keys[0])
-    if source == "filename":
-        return SHOWS_FILENAME
-    return _in_visible_text(source, keys)
+def _shows(text: str) -> Document:
+    return SHOWS_FILENAME if text == "filename" else readable_condition(text)
 
 
 def _visible_word(word: str, selection: Selection) -> Document:
