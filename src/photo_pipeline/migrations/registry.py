@@ -3,7 +3,13 @@
 from functools import partial
 from typing import Final
 
-from photo_pipeline.migrations import clean_renditions, job_terms, search_keys, tombstones
+from photo_pipeline.migrations import (
+    clean_renditions,
+    job_terms,
+    publication_times,
+    search_keys,
+    tombstones,
+)
 from photo_pipeline.migrations.scan import Migration
 from photo_pipeline.runtime.periodic import PeriodicTask
 from photo_pipeline.storage.mongo.client import Database, find_one
@@ -13,6 +19,7 @@ from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 MIGRATIONS: Final[tuple[Migration, ...]] = (
     tombstones.MIGRATION,
     job_terms.MIGRATION,
+    publication_times.MIGRATION,
 )
 """They run side by side, so none may depend on another."""
 
