@@ -287,7 +287,8 @@ async def test_no_query_costs_more_than_it_finds(question: str, crowd: Crowd) ->
         assert "COLLSCAN" not in plan.get("planSummary", ""), details
         if question not in ("by id", "frequent tags"):  # these sort only their results
             assert not (plan.get("hasSortStage") and plan.get("keysExamined")), details
-    assert documents <= 2 * found + 1
+    attempts = 2 if question == "apply" else 1  # a refused change is tried again after a read
+    assert documents <= attempts * (2 * found + 1)
     assert keys <= 2 * (found + len(NOT_DELETED)) + ALLOWED.get(question, 0)
 
 
