@@ -6,7 +6,7 @@ saliency in each cell (column or row) along that axis.
 """
 
 from collections.abc import Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 import numpy as np
 
@@ -47,6 +47,11 @@ FACE_WEIGHT: Final = 10
 MIN_LOST_SALIENCY: Final = 0.01
 """The subject overrides the faces only if a crop around the faces would lose more saliency than
 this. Clouds and hills have less, so they do not displace a distant person."""
+MIN_SUBJECT_SHARE: Final = 0.7
+"""A crop moves to the detected subject only if it can show this share of it. Otherwise a standing
+person would lose the space above the head."""
+MIN_SUBJECT_GAIN: Final = 0.01  # Crops whose shares of that subject differ less are equally good.
+SHIFT_STEPS: Final = 20  # Number of ever shorter moves towards that subject to try.
 MAX_SHIFT: Final = 0.3  # How far a crop may move for a watermark, as a share of the crop.
 CLEARANCE: Final = 0.01  # The distance from such a crop's edge to the watermark.
 
@@ -82,13 +87,28 @@ def crop_region(
     return (start, 0.0, start + extent, 1.0) if horizontal else (0.0, start, 1.0, start + extent)
 
 
+def towards_subject(subject: SaliencyProfile, region: Region, faces: Sequence[Box]) -> Region:
+    """Move *region* to where it shows most of the detected *subject*, until it would cut a head."""
+    start, end, horizontal = _span(region)
+    extent = end - start
+    shares = shares_along(subject, horizontal=horizontal)
+    starts = np.linspace(0, 1 - extent, STEPS + 1)
+    shown = _inside(shares, starts, extent)
+    best_starts = starts[shown >= shown.max() - MIN_SUBJECT_GAIN]
+    target = float(best_starts[len(best_starts) // 2])
+    share_before, share_at_target = _inside(shares, np.array([start, target]), extent)
+    if share_at_target < max(MIN_SUBJECT_SHARE, share_before + MIN_SUBJECT_GAIN):
+        return region
+    for step in range(SHIFT_STEPS, 0, -1):
+        moved = _shifted(region, (target - start) * step / SHIFT_STEPS, horizontal=horizontal)
+        if _keeps_heads(faces, region, moved):
+            return moved
+    return region
+
+
 def without_cutting(box: Box, region: Region, faces: Sequence[Box]) -> Region:
     """Move *region* a little, so that *box* is wholly inside or outside, unless it costs a head."""
-    left, top, right, bottom = region
-    horizontal = right - left < 1  # the direction in which the crop can move
-    start, end = (left, right) if horizontal else (top, bottom)
-    heads = [_with_hair_and_ears(face) for face in faces]
-    heads += faces  # a head that does not fit must not trade its chin for its hair
+    start, end, horizontal = _span(region)
     x, y, width, height = box
     box_start, box_end = (x, x + width) if horizontal else (y, y + height)
     # Each shift puts one side of the region next to one edge of the box. Try the smallest first.
@@ -96,11 +116,31 @@ def without_cutting(box: Box, region: Region, faces: Sequence[Box]) -> Region:
     shifts = [_clamped(edge - side, -start, 1 - end) for edge in edges for side in (start, end)]
     for shift in sorted([0, *shifts], key=abs):
         moved = _shifted(region, shift, horizontal=horizontal)
-        keeps_heads = all(shown_share(head, moved) >= shown_share(head, region) for head in heads)
-        if keeps_heads and shown_share(box, moved) in (0, 1):
+        if _keeps_heads(faces, region, moved) and shown_share(box, moved) in (0, 1):
             max_shift = MAX_SHIFT * (end - start)
             return moved if 0 < abs(shift) <= max_shift else region
     return region
+
+
+class _Span(NamedTuple):
+    """Where a region begins and ends, in the direction in which it can move."""
+
+    start: float
+    end: float
+    horizontal: bool
+
+
+def _span(region: Region) -> _Span:
+    left, top, right, bottom = region
+    if right - left < 1:
+        return _Span(left, right, horizontal=True)
+    return _Span(top, bottom, horizontal=False)
+
+
+def _keeps_heads(faces: Sequence[Box], before: Region, after: Region) -> bool:
+    heads = [_with_hair_and_ears(face) for face in faces]
+    heads += faces  # a head that does not fit must not trade its chin for its hair
+    return all(shown_share(head, after) >= shown_share(head, before) for head in heads)
 
 
 def _with_hair_and_ears(face: Box) -> Box:

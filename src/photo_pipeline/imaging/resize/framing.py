@@ -14,7 +14,12 @@ from photo_pipeline.domain.values.pictures.edit import Point
 from photo_pipeline.domain.values.pictures.formats import FORMATS
 from photo_pipeline.domain.values.pictures.framing import Framing, can_be_padded
 from photo_pipeline.domain.values.stage import Box, Subject
-from photo_pipeline.imaging.resize.crop import WHOLE, crop_region, surrounding_region
+from photo_pipeline.imaging.resize.crop import (
+    WHOLE,
+    crop_region,
+    surrounding_region,
+    towards_subject,
+)
 from photo_pipeline.imaging.resize.ground import ground, on_ground
 from photo_pipeline.imaging.resize.saliency import saliency_profile
 from photo_pipeline.imaging.scale import Region, fit, shrink
@@ -119,7 +124,10 @@ def _centre(framing: Framing, ratio: tuple[int, int], *, is_smart: bool) -> Poin
     if framing.graphic and is_smart:
         return None if can_be_padded(framing.size, ratio) else START
     interest = framing.saliency if is_smart else None
-    region = crop_region(framing.size, ratio, faces=framing.faces or (), interest=interest)
+    faces = framing.faces or ()
+    region = crop_region(framing.size, ratio, faces=faces, interest=interest)
+    if is_smart and framing.subject:
+        region = towards_subject(framing.subject, region, faces)
     left, top, right, bottom = region
     return (left + right) / 2, (top + bottom) / 2
 

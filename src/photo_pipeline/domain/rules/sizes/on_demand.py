@@ -22,6 +22,7 @@ from photo_pipeline.domain.photo import RESIZE, Photo, Rendition
 from photo_pipeline.domain.presets.rendition import MAX_SIDE, scaled
 from photo_pipeline.domain.presets.resize import ResizeParameters
 from photo_pipeline.domain.presets.stored import (
+    analysed_picture,
     default_focal_point,
     keeps_wide_gamut,
     on_demand_options,
@@ -29,7 +30,7 @@ from photo_pipeline.domain.presets.stored import (
 )
 from photo_pipeline.domain.presets.visibility import Access
 from photo_pipeline.domain.rules.detection_inputs import MIN_HDR_SIDE
-from photo_pipeline.domain.rules.sizes.uncropped import whole_pictures
+from photo_pipeline.domain.rules.sizes.uncropped import whole_among, whole_pictures
 from photo_pipeline.domain.values.pictures.formats import FORMATS
 from photo_pipeline.domain.values.pictures.framing import FRAMING_VERSION, can_be_padded
 from photo_pipeline.domain.values.pictures.personal_watermark import WATERMARK
@@ -110,6 +111,16 @@ class Size:
         at_max_height = MAX_SIDE * across // down
         return max(1, min(width, at_max_height))
 
+    def changes_ratio_of(self, rendition: Rendition) -> bool:
+        """Return whether this size has an aspect ratio that cuts over a pixel off *rendition*."""
+        if not (self.width and self.height):
+            return False
+        across, down = self.ratio or (self.width, self.height)
+        difference = abs(rendition.width * down - rendition.height * across)
+        # A crop would cut `difference / down` pixels of the width, or `difference / across` of the
+        # height. Up to one pixel is only rounding.
+        return difference > max(across, down)
+
     def pads(self, photo: Photo) -> bool:
         """Return whether *photo* is padded to this size, and not cropped."""
         if not (self.width and self.height) or _focal_point(photo) or not _is_graphic(photo):
@@ -172,15 +183,7 @@ class SizedPicture:
 
     @property
     def changes_ratio(self) -> bool:
-        """Whether the size has an aspect ratio that cuts more than a pixel off the source."""
-        size = self.size
-        if not (size.width and size.height):
-            return False
-        across, down = size.ratio or (size.width, size.height)
-        difference = abs(self.source.width * down - self.source.height * across)
-        # A crop would cut `difference / down` pixels of the width, or `difference / across` of the
-        # height. Up to one pixel is only rounding.
-        return difference > max(across, down)
+        return self.size.changes_ratio_of(self.source)
 
     @cached_property
     def is_graphic(self) -> bool:
@@ -207,6 +210,20 @@ class SizedPicture:
         if recorded.get("faces") is None and photo.detection.face_count is not None:
             return {**recorded, "faces": photo.faces or photo.detection.doubtful_faces}
         return recorded
+
+    @cached_property
+    def detected_subject(self) -> Mapping[str, Any] | None:
+        """Where ``detect`` has found the subject, if this crop should follow it.
+
+        A crop must equal a rendition of its aspect ratio, which was cut before ``detect`` ran.
+        """
+        photo = self.photo
+        subject = photo.detection.subject
+        if not subject or self.is_graphic or _focal_point(photo):
+            return None
+        resized = (r for r in photo.renditions if r.stage == RESIZE)
+        is_new_ratio = all(map(self.size.changes_ratio_of, resized))
+        return subject if is_new_ratio and _is_analysed_whole(photo) else None
 
     @cached_property
     def framing_source(self) -> Rendition | None:
@@ -271,7 +288,10 @@ class SizedPicture:
             parameters.pop("sharpen", None)
         if self.fills_box:
             parameters["focal_point"] = _focal_point(self.photo)
-            parameters["framing"] = self.found_framing or self.recorded_framing
+            framing = self.found_framing or self.recorded_framing
+            if framing:
+                framing = {**framing, "subject": self.detected_subject}
+            parameters["framing"] = framing
             parameters["ratio"] = self.size.ratio
         return parameters
 
@@ -297,7 +317,10 @@ class SizedPicture:
     def _framing_inputs(self) -> list[object]:
         searched_file = self.framing_source.sha256 if self.framing_source else None
         focal_point = _focal_point(self.photo)
-        return [FRAMING_VERSION, focal_point, self.recorded_framing, searched_file]
+        inputs: list[object] = [FRAMING_VERSION, focal_point, self.recorded_framing, searched_file]
+        if self.detected_subject:  # other crops keep the hashes under which they are stored
+            inputs.append(self.detected_subject)
+        return inputs
 
     @property
     def extension(self) -> str:
@@ -526,6 +549,15 @@ def _has_same_watermark(photo: Photo, smaller: Rendition, larger: Rendition) -> 
 
 def _focal_point(photo: Photo) -> Sequence[float] | None:
     return photo.focal_point or default_focal_point(photo.preset.stages)
+
+
+def _is_analysed_whole(photo: Photo) -> bool:
+    """Return whether ``detect`` has seen the whole photo, so that its positions fit every crop."""
+    name = analysed_picture(photo.preset.stages)
+    if name == ORIGINAL:
+        return True
+    rendition = photo.rendition(name)
+    return rendition is not None and bool(whole_among([rendition], photo))
 
 
 def _is_graphic(photo: Photo) -> bool:

@@ -21,6 +21,7 @@ NOT_WANTED: Final = "not wanted"
 """The reason in the report of a detector that the preset leaves out."""
 
 DOUBTFUL_FACES: Final = "doubtful_faces"
+SUBJECT: Final = "subject"
 FINGERPRINTS: Final = "fingerprints"
 MAIN_VIEW: Final = "main"  # the ordinary picture, among the picture fingerprints
 PAGES: Final = "pages"  # further pictures of the file, among the unchecked parts
@@ -137,7 +138,7 @@ class DetectFacts:
 
     @property
     def predates_genres(self) -> bool:
-        """Whether the tags are from a version of the detector that named no genres."""
+        """Whether the tags are from a version of the detector that found no genres or subject."""
         return self.report("tags").stored.get("version") in (1, 2, 3)
 
     @property
@@ -169,6 +170,11 @@ class DetectFacts:
     def doubtful_faces(self) -> tuple[Box, ...]:
         """The boxes of profiles, pets and the like, which crops follow if there is no face."""
         return tuple(tuple(box) for box in self.stored.get(DOUBTFUL_FACES, ()))
+
+    @property
+    def subject(self) -> Mapping[str, Any] | None:
+        """Where the subject is, as a stored ``SaliencyProfile``. Stored photos may lack it."""
+        return self.stored.get(SUBJECT)
 
     @property
     def face_count(self) -> int | None:

@@ -1,15 +1,16 @@
 """The facts about a photo that decide where its crops go, and whether it is padded instead.
 
-``resize`` records these facts once, and all crops use them. If each crop analysed its own source,
-sources of different sizes would give different regions. ``imaging/resize/framing.py`` turns the
-facts into a region.
+``resize`` and ``detect`` record these facts once, and all crops use them. If each crop analysed its
+own source, sources of different sizes would give different regions. ``imaging/resize/framing.py``
+turns the facts into a region.
 """
 
 from typing import Final
 
-from pydantic import BaseModel
+from pydantic import BaseModel, Field
 
 from photo_pipeline.domain.values.stage import Box
+from photo_pipeline.runtime.omitted_fields import is_none
 
 FRAMING: Final = "framing"
 """The fact of ``resize`` that contains a Framing. Status documents omit it."""
@@ -37,7 +38,8 @@ class Framing(BaseModel, frozen=True, extra="ignore"):
     size: tuple[int, int]  # as displayed
     graphic: bool = False
     faces: tuple[Box, ...] | None = None
-    saliency: SaliencyProfile | None = None
+    saliency: SaliencyProfile | None = None  # from contrast and colour
+    subject: SaliencyProfile | None = Field(default=None, exclude_if=is_none)  # from `detect`
 
 
 def can_be_padded(size: tuple[int, int], shape: tuple[int, int]) -> bool:
