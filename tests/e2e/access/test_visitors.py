@@ -20,8 +20,7 @@ FIELDS = {
     "folder": "bandicoot",
     "batch": "capybara",
     "owner": "dugong",
-    "credit": "echidna",
-    "usage_terms": "fossa",
+    "sidecar": json.dumps({"city": "echidna", "people": "fossa"}),
     "metadata": json.dumps({"phone": "gharial"}),
 }
 DECISION = {"by": "hoatzin", "reason": "ibex", "statement": "jerboa"}

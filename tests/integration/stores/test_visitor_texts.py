@@ -1,16 +1,19 @@
 """Visitors read and find a text of the file only if the preset allows it."""
 
 from dataclasses import replace
+from itertools import product
 
 import pytest
 
 from photo_pipeline.domain.photo import RESIZE, Photo
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.index_keys import creator_key
+from photo_pipeline.domain.rules.published_texts import visitor_texts
 from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.domain.values.texts.fields import TextLayers
 from photo_pipeline.runtime.urls.public_url import UNKNOWN
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.mongo.queries.visitor_texts import readable_condition
 from photo_pipeline.storage.photos import Selection
 from support.pipeline import make_photo
 from support.renditions import slot_with
@@ -86,3 +89,26 @@ async def test_visitors_find_exactly_what_they_read(database) -> None:
             assert set(await items(keys=((creator_key(word),),))) == readable
         if name == "alt_text":
             assert set(await items(without_alt_text=True)) == others
+
+
+async def test_query_agrees_with_the_view_about_details(database) -> None:
+    photos = MongoPhotos(database)
+    details = {"licence": "https://example.org/", "usage_terms": "Ask", "credit": "Agency"}
+    expected = {}
+    for keep, kept in (
+        (None, set(details)),
+        ([], set()),
+        (["creator"], {"credit"}),
+        (["licence"], {"licence", "usage_terms"}),
+    ):
+        stages = {RESIZE: {"metadata": {"keep": keep}} if keep is not None else {}}
+        for source, unchecked in product(("embedded", "upload", "edits"), (None, (), ("licence",))):
+            photo = photo_with(stages, **{source: details}).model_copy(
+                update={"unchecked_texts": unchecked}
+            )
+            await photos.insert(photo)
+            expected[photo.id] = set() if unchecked is None else kept.difference(unchecked)
+            assert visitor_texts(photo).keys() == expected[photo.id]
+    for name in details:
+        readable = {id_ for id_, names in expected.items() if name in names}
+        assert set(await database["photos"].distinct("_id", readable_condition(name))) == readable

@@ -33,7 +33,9 @@ from photo_pipeline.domain.values.texts.patterns import (
 )
 from photo_pipeline.domain.values.texts.table import TEXTS, Trait, names_with
 
-PUBLISHED_TEXTS: Final = names_with(Trait.PUBLIC)
+PUBLISHED_TEXTS: Final = names_with(Trait.PUBLIC | Trait.TOP_LEVEL)
+PUBLISHED_DETAILS: Final = names_with(Trait.PUBLIC, without=Trait.TOP_LEVEL)
+"""Visitors get these only if the pictures have them, even if a client has sent them."""
 _BETWEEN_TEXTS: Final = "\n" * 4  # no pattern skips more than three separators
 
 
@@ -44,7 +46,16 @@ def visitor_texts(photo: Photo) -> dict[str, Any]:
     hidden = {name for name in texts if not _shows_text_of_file(name, stages)}
     if hidden:  # each use of `layers` builds them anew
         hidden.difference_update(photo.layers.given)
-    return {name: text for name, text in texts.items() if name not in hidden}
+    shown = {name: text for name, text in texts.items() if name not in hidden}
+    return shown | _visitor_details(photo)
+
+
+def _visitor_details(photo: Photo) -> dict[str, str]:
+    if photo.details is None or photo.unchecked_texts is None:
+        return {}
+    names = (photo.details.keys() & PUBLISHED_DETAILS).difference(photo.unchecked_texts)
+    stages = photo.preset.stages
+    return {name: photo.details[name] for name in names if _shows_text_of_file(name, stages)}
 
 
 def shows_filename(photo: Photo) -> bool:

@@ -76,6 +76,8 @@ def photo_judged(
     if is_approval and photo.last_edit and not verdicts.without_hold(photo, at).holds(ORIGINAL):
         # The approval of a crop would otherwise withhold an original that was served.
         sets["last_edit.original_released"] = True
+    if is_approval and photo.unchecked_texts:
+        sets["unchecked_texts"] = ()
     return _review_change(photo, sets, entry, is_takedown=not is_approval)
 
 

@@ -169,7 +169,7 @@ async def test_url_is_written_as_it_can_be_read_back(site: TextSite) -> None:
     assert await upload_as(site, site.operator, jpeg(), licence=OWN + "x" * 1000) == {"licence"}
 
 
-@pytest.mark.parametrize("way", ["form", "token", "upload URL", "correction"])
+@pytest.mark.parametrize("way", ["form", "token", "upload URL", "edit", "correction"])
 async def test_licence_from_a_key_holds_no_photo(site: TextSite, way: str) -> None:
     sent = {"licence": OWN}
     caller = await site.operator.token("ada", **sent) if way == "token" else site.operator

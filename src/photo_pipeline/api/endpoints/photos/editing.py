@@ -201,7 +201,9 @@ async def edit_photo(request: web.Request) -> web.Response:
         photo = with_claims(photo, claims)
         preset = current_preset(services.plans.presets, photo)
         at = decision_time(photo)
-        edit = photo_edited(photo, new_values, current_preset=preset, by=actor.name, at=at)
+        edit = photo_edited(
+            photo, new_values, current_preset=preset, by=actor.name, by_key=user is None, at=at
+        )
         edit = await text_edits.with_picture_texts(edit, photo, services)
         edited = after_edit(photo, edit.sets)  # a run must keep a hold for the new texts
         if edited.owner != photo.owner and photo.pending_candidate:
@@ -212,7 +214,7 @@ async def edit_photo(request: web.Request) -> web.Response:
         run_start = await picture_edits.picture_change(body, edited, services)
         if run_start is not None:
             return [*changes, edit, run_start]
-        if has_edits(photo, new_values):  # the photo already has these values
+        if has_edits(photo, new_values, by_key=user is None):  # the photo already has them
             return changes
         redraw = await text_edits.redraw_change(edited, services)
         return [*changes, edit, redraw] if redraw else [*changes, edit]

@@ -51,6 +51,7 @@ def new_photo(
     return Photo(
         **(layers.stored | layers.shown | upload),
         **trace.headers(),
+        unchecked_texts=(),
         decoder_version=decoder_version,
         preset=preset,
         pipeline=pipeline,

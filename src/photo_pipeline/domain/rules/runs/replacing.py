@@ -96,7 +96,8 @@ def with_candidate(photo: Photo, candidate: Candidate | None = None) -> Photo:
         name: text for name, text in candidate.fixed_texts.items() if name not in sent_names
     }
     layers = layers.adding(upload=token_texts).trusting(token_texts)
-    text_fields = layers.stored | layers.shown
+    # The gate judges all texts before the swap.
+    text_fields = layers.stored | layers.shown | {"unchecked_texts": ()}
     return Photo.model_validate(vars(photo) | vars(candidate) | _UNEDITED | text_fields)
 
 

@@ -47,7 +47,7 @@ class Text(NamedTuple):
 _MAIN: Final = Trait.TOP_LEVEL | Trait.EDITABLE | Trait.PUBLIC
 _WORDS: Final = _MAIN | Trait.SEARCHED
 _PLACE: Final = Trait.PLACE | Trait.SEARCHED
-_RIGHTS: Final = Trait.EDITABLE | Trait.FIXABLE
+_RIGHTS: Final = Trait.EDITABLE | Trait.FIXABLE | Trait.PUBLIC
 
 TEXTS: Final = (
     Text("alt_text", _WORDS, "Iptc4xmpCore:AltTextAccessibility Alt", None, Group.ALT_TEXT,

@@ -8,6 +8,7 @@ from typing import Final
 
 from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.presets.plate_guard import GUARDED_PLATES
+from photo_pipeline.domain.rules.published_texts import PUBLISHED_DETAILS
 from photo_pipeline.domain.values.stage import ALT_TEXT
 from photo_pipeline.domain.values.texts.fields import DESCRIPTIONS, FIELDS
 from photo_pipeline.domain.values.texts.groups import Group
@@ -38,6 +39,8 @@ def readable_condition(name: str) -> Document:
         shows_text_of_file |= _NOT_BLURRED
     if group := FIELDS.get(name):
         shows_text_of_file |= _keeps(group)
+    if name in PUBLISHED_DETAILS:
+        return shows_text_of_file | {"unchecked_texts": {"$nin": [None, name]}}
     return {"$or": [shows_text_of_file, *_given_by_client(name)]}
 
 
