@@ -8,7 +8,7 @@ import pytest
 from bson import json_util
 
 from photo_pipeline.domain.rules.published_texts import PUBLISHED_DETAILS, visitor_texts
-from photo_pipeline.domain.rules.removal.trash import new_trash, undeleted
+from photo_pipeline.domain.rules.removal.trash import as_if_restored, new_trash
 from photo_pipeline.domain.values.texts.fields import TextLayers
 from photo_pipeline.migrations.licences import MIGRATION
 from photo_pipeline.storage.mongo.photos import MongoPhotos
@@ -140,7 +140,7 @@ async def test_photo_returns_from_the_trash_with_one_licence(site: TextSite) -> 
     await mark_deleted(site.world.photos, site.id, new_trash(3600))
     await migrate(site)
     assert (await site.photo()).details is None
-    await site.send("POST", "/photos/{}/restore")
+    await site.send("POST", "/photos/{}/restore", 202)
     assert await shown(site) == RESERVED
 
 
@@ -151,13 +151,14 @@ async def test_released_photos_keep_their_details(release: Path) -> None:
     database = empty_database()
     await database["photos"].insert_many([*documents, {"_id": "unreadable", "details": {}}])
     photos = MongoPhotos(database)
-    before = [undeleted(await photos.get(document["_id"])) for document in documents]
+    before = [as_if_restored(await photos.get(document["_id"])) for document in documents]
 
     await MIGRATION.run(database, MIGRATION.migrate, asyncio.Event())
 
     for old in before:
-        new = undeleted(await photos.get(old.id))
+        new = as_if_restored(await photos.get(old.id))
         assert (new.details or {}).items() >= (old.details or {}).items()
         migrated = {"details", "unchecked_texts", "trash", "published_at"}
         assert new.model_dump(exclude=migrated) == old.model_dump(exclude=migrated)
-    assert await database["photos"].distinct("_id", MIGRATION.query) == ["unreadable"]
+        assert new.unchecked_texts is not None or new.status == "deleted"
+    assert await MIGRATION.has_ended(database)
