@@ -279,7 +279,7 @@ FIELDS = {
         metadata alt_text title headline caption keywords creator copyright taken_at camera details
         origin data_mining embedded text_layers texts replacement replaced_at file_since
         texts_dropped_at former_originals texts_version picture_texts_version claims_version
-        was_moved was_restricted unchecked_texts
+        was_moved was_restricted unchecked_texts published_at tracks_publication former_checksums
         taken_down_at swapped_after report_kinds counted_references was_rejected deletion_job
         deleted_again_at preservation erasure filename format content_type bytes sha256 width
         height original decoder_version rating""",
