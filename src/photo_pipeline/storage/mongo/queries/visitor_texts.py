@@ -17,12 +17,12 @@ from photo_pipeline.storage.mongo.client import Document
 _EXISTS: Final[Document] = {"$exists": True}
 _KEPT_GROUPS: Final = "preset.stages.resize.metadata.keep"
 _DEFAULT_GROUPS: Final = MetadataParameters().keep
-_NOT_BLURRED: Final[Document] = {
+NOT_BLURRED: Final[Document] = {
     "preset.stages.detect.blur_faces.0": {"$exists": False},
     f"preset.{GUARDED_PLATES}": {"$exists": False},
 }
 
-SHOWS_FILENAME: Final[Document] = {**_NOT_BLURRED, "edit.cover.0": {"$exists": False}}
+SHOWS_FILENAME: Final[Document] = {**NOT_BLURRED, "edit.cover.0": {"$exists": False}}
 """This is ``shows_filename`` as a query."""
 
 _ALT_TEXTS_OF_FILE: Final = ["$embedded.alt_text", "$stages.resize.facts.alt_text"]
@@ -36,7 +36,7 @@ def readable_condition(name: str) -> Document:
     """Return the condition for photos whose text *name* visitors may read, if it has a value."""
     shows_text_of_file: Document = {}
     if name in DESCRIPTIONS:
-        shows_text_of_file |= _NOT_BLURRED
+        shows_text_of_file |= NOT_BLURRED
     if group := FIELDS.get(name):
         shows_text_of_file |= _keeps(group)
     if name in PUBLISHED_DETAILS:
