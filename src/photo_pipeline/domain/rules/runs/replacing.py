@@ -184,6 +184,7 @@ def candidate_swapped(
     sets |= new.model_dump(include=_RESULT_FIELDS)
     replaced_file: OriginalFile = photo  # a Photo has the fields of its original
     sets |= with_former_originals(photo, replaced_file, awaits_archive=awaits_archive)
+    sets["former_checksums"] = photo.checksums
     sets["preset"] = new.preset.document()
     sets["replacement.status"] = ReplacementStatus.DONE
     sets["replacement.inherited_texts"] = list(_layers_of_file(new).inherited_fields)
