@@ -27,6 +27,7 @@ from photo_pipeline.api.services.search.photo_query import (
 from photo_pipeline.api.services.search.visitor_search import ViewedTerms, read_search
 from photo_pipeline.domain.messages.search import SearchRequest
 from photo_pipeline.domain.values.search.name_order import NamePosition
+from photo_pipeline.domain.values.search.published_order import PublishedKey
 from photo_pipeline.domain.values.search.taken_order import TakenKey
 from photo_pipeline.domain.views.summary import Listed, PhotoSummary, without_reserved
 from photo_pipeline.domain.views.visitor import VisitorPhoto
@@ -38,6 +39,7 @@ from photo_pipeline.storage.photos import ScopedPhotos, Selection
 
 NEWEST: Final = "newest"
 OLDEST: Final = "oldest"
+PUBLISHED: Final = "published"
 TAKEN_ASC: Final = "taken_asc"
 FILENAME: Final = "filename"
 
@@ -58,9 +60,10 @@ class ListQuery(ViewedTerms, OrderedPageQuery):
         "needs the `search` role.",
         examples=["a dog on a beach"],
     )
-    order: Annotated[str, OneOf((NEWEST, OLDEST, TAKEN, TAKEN_ASC, FILENAME))] = Field(
+    order: Annotated[str, OneOf((NEWEST, OLDEST, PUBLISHED, TAKEN, TAKEN_ASC, FILENAME))] = Field(
         default=NEWEST,
-        description="The sort order: `newest` and `oldest` use the upload time. `taken` sorts by "
+        description="The sort order: `newest` and `oldest` use the upload time. `published` is "
+        "for a feed: it has only the photos with `published_at`, latest first. `taken` sorts by "
         "the local time taken, latest first, and `taken_asc` earliest first; both put photos "
         "without a date last. A share's default is `taken_asc`. "
         "`filename` is only for the guests of a share: it ignores case, puts "
@@ -140,6 +143,8 @@ def _ordered(selection: Selection, query: ListQuery) -> Selection:
         if not query.for_guests:  # only the index of a folder has this order
             raise InvalidQueryError(f"order: {FILENAME} is only for the guests of a share")
         return replace(selection, by_name=True, after_name=query.name_position())
+    if order == PUBLISHED:
+        return replace(selection, by_published=True, after_published=query.published_position())
     by_taken = order in (TAKEN, TAKEN_ASC)
     before, after_taken = query.position(by_taken=by_taken)
     return replace(
@@ -161,7 +166,7 @@ async def _total(
     if query.cursor is None and page.next_cursor is None:
         return len(page.items)
     terms = query.model_dump_json(include=set(PhotoTerms.model_fields))
-    key = "visitors' total", selection.share, query.view, terms
+    key = "visitors' total", selection.share, query.view, selection.by_published, terms
     return await services.recent.get(key, count)
 
 
@@ -189,6 +194,9 @@ async def _search(
         if isinstance(horizon, TakenKey):
             cursor = horizon.cursor
             selection = replace(selection, after_taken=horizon)
+        elif isinstance(horizon, PublishedKey):
+            cursor = horizon.cursor
+            selection = replace(selection, after_published=horizon)
         else:
             cursor = horizon
             selection = replace(selection, before=horizon)
@@ -218,6 +226,8 @@ async def _list_best_matches(
 def _cursor_after(listed: Listed, selection: Selection) -> str:
     if selection.by_taken:
         return TakenKey(listed.item.taken_at or "", listed.item.id).cursor
+    if selection.by_published and listed.item.published_at:
+        return PublishedKey(listed.item.published_at, listed.sort_key).cursor
     if selection.by_name:
         return NamePosition(listed.name_key, listed.item.id).cursor
     return listed.sort_key
@@ -226,7 +236,8 @@ def _cursor_after(listed: Listed, selection: Selection) -> str:
 API_DOCS[list_photos] = EndpointDoc(
     "Return a page of photos, newest first. To get the next page, pass `next_cursor` as "
     "`cursor`. Continue until it is null. Only the last page is short, unless a page has "
-    "`incomplete`. New uploads do not shift the pages, so no photo is repeated or skipped.\n\n"
+    "`incomplete`. New uploads and publications do not shift the pages, so no photo is "
+    "repeated or skipped.\n\n"
     "Deleted photos are only listed with `status=deleted`.\n\n"
     "A share's token gets the photos of that share, earliest taken first, with the terms and "
     "fields of `view=visitor`. A guest also gets `filename`. No term widens a share.",

@@ -1,4 +1,4 @@
-"""Paginate lists that are sorted by upload time, by date taken or by file name."""
+"""Paginate lists that are sorted by upload time, publication, date taken or file name."""
 
 import re
 import time
@@ -7,8 +7,9 @@ from typing import Annotated, Final
 from pydantic import BeforeValidator, Field
 
 from photo_pipeline.api.http.paging import CURSOR, EXPECTED_CURSOR, PageQuery
-from photo_pipeline.domain.values.search import name_order, taken_order
+from photo_pipeline.domain.values.search import name_order, published_order, taken_order
 from photo_pipeline.domain.values.search.name_order import NamePosition
+from photo_pipeline.domain.values.search.published_order import PublishedKey
 from photo_pipeline.domain.values.search.taken_order import TakenKey
 from photo_pipeline.errors import InvalidQueryError
 from photo_pipeline.runtime.text.user_input import clean
@@ -59,8 +60,15 @@ class OrderedPageQuery(PageQuery):
 
     def name_position(self) -> NamePosition | None:
         """Parse the cursor of the order by file name, or raise InvalidQueryError."""
-        if self.cursor is None:
-            return None
-        if not re.fullmatch(name_order.CURSOR, self.cursor):
+        cursor = self._checked_cursor(name_order.CURSOR)
+        return NamePosition.parse(cursor) if cursor else None
+
+    def published_position(self) -> PublishedKey | None:
+        """Parse the cursor of the order by publication, or raise InvalidQueryError."""
+        cursor = self._checked_cursor(published_order.CURSOR)
+        return PublishedKey.parse(cursor) if cursor else None
+
+    def _checked_cursor(self, pattern: str) -> str | None:
+        if self.cursor is not None and not re.fullmatch(pattern, self.cursor):
             raise InvalidQueryError(_WRONG_CURSOR)
-        return NamePosition.parse(self.cursor)
+        return self.cursor
