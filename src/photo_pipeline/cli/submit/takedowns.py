@@ -7,7 +7,7 @@ from photo_pipeline.client import Client
 from photo_pipeline.domain.rules.takedowns import Takedown
 from photo_pipeline.domain.values.status import PhotoStatus
 
-_PAGE_SIZE: Final = "200"  # the API's maximum; only one page of photos with equal bytes is read
+_PAGE_SIZE: Final = "200"  # the API's maximum
 
 ListItem = Mapping[str, Any]
 
@@ -30,8 +30,13 @@ async def find_same_bytes(service: Client, sha256: str, owner: str | None) -> li
     query = {"sha256": sha256, "status": ",".join(PhotoStatus), "limit": _PAGE_SIZE}
     if owner:
         query["owner"] = owner
-    page = await service.call("GET", "photos", query=query)
-    return list(page.get("items", ()))
+    photos: list[ListItem] = []
+    while True:
+        page = await service.call("GET", "photos", query=query)
+        photos += page.get("items", ())
+        if not page.get("next_cursor"):
+            return photos
+        query["cursor"] = page["next_cursor"]
 
 
 def require_no_takedown(photos: Iterable[ListItem]) -> None:
