@@ -244,6 +244,7 @@ _METHODS = {
         "search_as_visitor": "GET /photos",
         "photos": "GET /photos",
         "similar": "GET /photos/{id}/similar",
+        "labels": "GET /labels",
         "picture": "GET /photos/{id}/{rendition}",
         "save": "GET /photos/{id}/{rendition}",
     },

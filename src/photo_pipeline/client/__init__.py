@@ -13,6 +13,8 @@ from photo_pipeline.client.responses import (
     Deletion,
     DownloadLink,
     Job,
+    LabelCount,
+    LabelCounts,
     NewShare,
     Owner,
     Page,
@@ -32,8 +34,8 @@ from photo_pipeline.domain.views.visitor import VisitorPhoto
 
 __all__ = [  # noqa: RUF022  # grouped: calls, results, errors
     "Client", "SyncClient", "sign_url", "verify_webhook",
-    "Decided", "Deletion", "Detection", "DownloadLink", "Job", "NewShare", "OutcomeEvent", "Owner",
-    "Page", "PhotoSummary", "ReportedPhoto", "ReviewItem", "StatusDocument", "Token", "Uploaded",
-    "UploadUrl", "VisitorPhoto",
+    "Decided", "Deletion", "Detection", "DownloadLink", "Job", "LabelCount", "LabelCounts",
+    "NewShare", "OutcomeEvent", "Owner", "Page", "PhotoSummary", "ReportedPhoto", "ReviewItem",
+    "StatusDocument", "Token", "Uploaded", "UploadUrl", "VisitorPhoto",
     "BusyError", "InvalidWebhookError", "RefusedError", "UnexpectedAnswerError", "UnreachableError",
 ]  # fmt: skip

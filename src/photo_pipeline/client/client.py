@@ -37,6 +37,7 @@ from photo_pipeline.client.responses import (
     Deletion,
     DownloadLink,
     Job,
+    LabelCounts,
     NewShare,
     Owner,
     Page,
@@ -252,6 +253,21 @@ class Client:
         query = query_of(_without_none(limit=limit, public=public))
         page = await self.call("GET", "photos", photo_id, "similar", query=query)
         return parse(SummaryPage, page).items
+
+    async def labels(
+        self,
+        *,
+        prefix: str | None = None,
+        language: str | None = None,
+        limit: int | None = None,
+        **terms: Unpack[Terms],
+    ) -> LabelCounts:
+        """Return the most frequent labels of the photos that match all *terms*.
+
+        For a page that visitors see, use a key with that view, or pass ``public=True``.
+        """
+        query = query_of({**terms, **_without_none(prefix=prefix, language=language, limit=limit)})
+        return parse(LabelCounts, await self.call("GET", "labels", query=query))
 
     async def picture(self, photo_id: Id, name: str) -> bytes:
         """Return a rendition, an on-demand size such as ``w800-16x9.webp``, or the ``original``."""

@@ -47,6 +47,22 @@ SummaryPage = Page[PhotoSummary]
 VisitorPage = Page[VisitorPhoto]
 
 
+class LabelCount(TolerantModel, frozen=True):
+    """A ``name`` for the search term ``label``, and how many ``photos`` have it."""
+
+    name: str
+    photos: int
+    text: str | None = None  # the name in the requested language
+    estimated: bool = False
+
+
+class LabelCounts(TolerantModel, frozen=True):
+    """The most frequent ``labels``. They are ``incomplete`` if counting took too long."""
+
+    labels: list[LabelCount]
+    incomplete: bool = False
+
+
 class UploadUrl(TolerantModel, frozen=True):
     """A ``url`` that accepts one photo without a key; the photo will have this ``id``."""
 

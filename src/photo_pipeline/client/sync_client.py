@@ -96,6 +96,7 @@ class SyncClient:
     search_as_visitor = _blocking(Client.search_as_visitor)
     photos = _iterating(Client.photos)
     similar = _blocking(Client.similar)
+    labels = _blocking(Client.labels)
     picture = _blocking(Client.picture)
     save = _blocking(Client.save)
     update = _blocking(Client.update)

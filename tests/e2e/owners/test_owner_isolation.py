@@ -61,7 +61,13 @@ READS: Mapping[str, tuple[Request, ...]] = {
         *("about=a cat&count=true", "about=a cup of coffee&count=true"),
     ),
     "GET /days": ("", "by=taken", f"day={utc_now():%F}", f"owner={OTHER}", f"q={PLANTED}"),
-    "GET /labels": ("prefix=c", "prefix=e", "prefix=c&batch=shared", f"prefix=c&owner={OTHER}"),
+    "GET /labels": (
+        "limit=50",
+        "prefix=c",
+        "prefix=e",
+        "prefix=c&batch=shared",
+        f"prefix=c&owner={OTHER}",
+    ),
     "GET /batches": ("", "id=shared", f"id={PLANTED}", f"owner={OTHER}", "owner=ada"),
     "POST /photos/download": (
         ("", BY_ID),

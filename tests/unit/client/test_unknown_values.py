@@ -39,6 +39,8 @@ NAMES_IN_OPENAPI = {
     "ReportedPhoto": "Reported",
     "Decided": "Reviewed",
     "Deletion": "Deleted",
+    "LabelCount": "Label",
+    "LabelCounts": "Labels",
     "DownloadLink": "DownloadDocument",
     "Job": "JobDocument",
     "NewShare": "ShareDocument",

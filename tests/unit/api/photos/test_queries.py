@@ -307,10 +307,12 @@ async def test_labels_in_use_are_offered(client: Client, world: World) -> None:
         ("prefix=CA", [("cat", 3), ("car", 2)]),
         ("prefix=ca&limit=1", [("cat", 3)]),
         ("prefix=x", []),
+        ("", [("cat", 3), ("car", 2), ("tabby", 1)]),
+        ("label=tabby&limit=1", [("cat", 1)]),
     ):
         async with client.get(f"/labels?{query}") as response:
             labels = (await response.json())["labels"]
         assert [(label["name"], label["photos"]) for label in labels] == expected
-    for query in ("", "prefix=", f"prefix={'a' * 101}"):
+    for query in ("prefix=", f"prefix={'a' * 101}"):
         async with client.get(f"/labels?{query}") as response:
             assert (response.status, (await response.json())["code"]) == (400, "invalid_request")

@@ -1,4 +1,4 @@
-"""List the labels that photos have, for autocompletion."""
+"""List the labels that photos have, for autocompletion and for a page of topics."""
 
 import asyncio
 from collections.abc import Mapping, Sequence
@@ -27,7 +27,7 @@ from photo_pipeline.runtime.http.problems import json_response
 from photo_pipeline.runtime.http.validation import matching
 from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.storage.estimates import any_estimated
-from photo_pipeline.storage.photos import Selection
+from photo_pipeline.storage.photos import MAX_TAGGED, Selection
 
 MAX_TRANSLATED: Final = 400
 """At most this many labels are looked up because their translation starts with the prefix."""
@@ -41,8 +41,10 @@ _LANGUAGE: Final = "[A-Za-z]{2,3}([-_][A-Za-z0-9]+)*"
 class LabelQuery(ViewedTerms, PageQuery):
     """The query parameters of the labels."""
 
-    prefix: Tag = Field(
-        description="The prefix of the labels. Case does not matter.", examples=["ca"]
+    prefix: Tag | None = Field(
+        default=None,
+        description="Only the labels with this prefix. Case does not matter.",
+        examples=["ca"],
     )
     language: Annotated[str, matching(_LANGUAGE, "the code of a language, such as es")] = Field(
         default="en",
@@ -63,14 +65,15 @@ class Label(BaseModel):
     )
     photos: int = Field(description="The number of photos with this label.")
     estimated: bool = optional_flag(
-        "The library is then so large that `photos` is estimated from a sample."
+        "The library is then so large that `photos` is estimated from a sample. Without `prefix`, "
+        f"it is the number among {MAX_TAGGED:,} of the matching photos."
     )
 
 
 class Labels(BaseModel):
     """Labels, the most frequent first."""
 
-    labels: list[Label] = Field(description="The labels that begin with `prefix`.")
+    labels: list[Label] = Field(description="The labels in use.")
     incomplete: bool = optional_flag(
         "Some labels are then missing, because counting their photos took too long. Send a longer "
         "`prefix`, or a term such as `owner`."
@@ -83,15 +86,15 @@ async def list_labels(request: web.Request) -> web.Response:
     """List labels in use."""
     query = read_search(request, LabelQuery)
     services = request.app[SERVICES]
-    selection = selection_of(query, services) if query.has_terms else None
+    selection = selection_of(query, services)
     language_tag = query.language.lower().replace("_", "-")
     language, _, _ = language_tag.partition("-")  # es_MX becomes es
     read = services.recent.get if query.may_use_recent_counts else services.recent.share
     counts = await read(
         ("labels", request.query_string, query.view),
-        lambda: _count_by_label(services, query.prefix, language, selection, query.limit),
+        lambda: _count(services, query, language, selection),
     )
-    photo_counts = {name: count for name, count in counts.items() if count}
+    photo_counts = {name: count for name, count in (counts or {}).items() if count}
     most_frequent_first = sorted(photo_counts, key=lambda name: (-photo_counts[name], name))
     labels = [
         Label(
@@ -104,19 +107,27 @@ async def list_labels(request: web.Request) -> web.Response:
     ]
     result = Labels(
         labels=labels[: query.limit],
-        incomplete=None in counts.values(),
+        incomplete=counts is None or None in counts.values(),
         ambiguous_words=query.ambiguous_words(),
     )
     return json_response(result, headers={hdrs.CACHE_CONTROL: "no-cache"})
 
 
-async def _count_by_label(
-    services: Services, prefix: str, language: str, selection: Selection | None, limit: int
+async def _count(
+    services: Services, query: LabelQuery, language: str, selection: Selection
+) -> Mapping[str, int | None] | None:
+    if query.prefix is None:
+        return await services.stores.photos.counts.frequent_tags(selection, query.limit)
+    return await _count_by_prefix(services, query.prefix, language, selection, query.limit)
+
+
+async def _count_by_prefix(
+    services: Services, prefix: str, language: str, selection: Selection, limit: int
 ) -> Mapping[str, int | None]:
     """Count the photos of each label that starts with *prefix* in *language*; None if too slow."""
     translations = label_names()
     matched_by_translation = translations.labels_like(language, prefix)[:MAX_TRANSLATED]
-    owners = None if selection is None else selection.owners
+    owners = selection.owners
     unfiltered_counts = await services.stores.photos.counts.by_tag(
         prefix, matched_by_translation, owners=owners
     )
@@ -129,7 +140,7 @@ async def _count_by_label(
         or name == prefix
         or translations.name(language, name) is None
     }
-    if selection is None or selection == Selection(statuses=NOT_DELETED, owners=owners):
+    if selection == Selection(statuses=NOT_DELETED, owners=owners):
         return photo_counts  # the search has no terms except owners, which by_tag has applied
     # The counts so far ignore the other search terms. Count the most frequent labels again.
     most_frequent_first = sorted(photo_counts, key=lambda name: -photo_counts[name])
@@ -152,9 +163,9 @@ async def _recount(
 
 
 API_DOCS[list_labels] = EndpointDoc(
-    "Return the labels, synonyms, groups and objects that begin with `prefix`, for "
-    "autocompletion. Only detected names are listed, the most frequent first. Pass one as "
-    "`label` to `GET /photos`. With search terms, only matching photos count.",
+    "Return the labels, synonyms, groups and objects that were detected, the most frequent first. "
+    "Pass one as `label` to `GET /photos`. With search terms, only matching photos count. Use "
+    "`prefix` for autocompletion, and leave it out for a page of topics.",
     query=LabelQuery,
     responses={200: Response("The labels.", Labels, NO_CACHE)},
 )
