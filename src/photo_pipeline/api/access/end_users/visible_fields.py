@@ -32,7 +32,7 @@ _CHANGE: Final = "type revision at stage attempt error"
 
 FIELDS: Final[Mapping[str, str]] = {
     "StatusDocument": f"{_PHOTO} waits_for sha256 edit cover original_size camera details "
-    "stages detection facts timeline replacement hidden_from_guests",
+    "stages detection facts timeline replacement hidden_from_guests private_by_owner",
     "PhotoSummary": f"{_PHOTO} stage labels tags score takedown",
     "VisitorPhoto": "id filename width height renditions srcset srcset_auto picture_version "
     "placeholder alt_text title headline caption keywords creator copyright credit licence "

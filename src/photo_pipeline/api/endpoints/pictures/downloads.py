@@ -256,7 +256,8 @@ async def _find(
     if only_public:  # the photo may have been hidden since it was selected
         require_public(photo)
     obstacle = _obstacle_of(photo, picture)
-    if obstacle and not photo.held:  # its former picture is still served
+    # Otherwise it would get its former picture, or be said to wait for detection.
+    if obstacle and (obstacle is Obstacle.FAILURE or not photo.held):
         raise errors.NotReadyError(obstacle.describe(photo))
     is_rendition = photo.rendition(picture) is not None
 
