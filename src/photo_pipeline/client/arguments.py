@@ -51,6 +51,7 @@ class Terms(TrashTerms, total=False):
     keyword: Values
     filename: Values
     rating: int | Sequence[int]
+    licence: Values
     orientation: Values
     folder: Values
     outdated: bool

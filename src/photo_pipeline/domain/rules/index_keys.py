@@ -20,6 +20,7 @@ from photo_pipeline.domain.values.search.folding import fold
 from photo_pipeline.domain.values.search.orientation import orientation_of
 from photo_pipeline.domain.values.search.words import index_words
 from photo_pipeline.domain.values.texts.fields import RATING, SEARCHED_DETAILS, SEPARATOR
+from photo_pipeline.domain.values.texts.licence import LICENCE, canonical_licence, licence_of
 from photo_pipeline.runtime.text.direction import LTR_MARK, MARKED_NUMBER
 
 PRESET: Final = "preset"
@@ -123,6 +124,11 @@ def _creator_names(creator: str) -> list[str]:
     return names + [name.replace(LTR_MARK, "") for name in names if MARKED_NUMBER.search(name)]
 
 
+def _licences(details: Mapping[str, str]) -> list[str]:
+    licence = licence_of(details)  # stored details may have only the web statement
+    return [licence] if licence else []
+
+
 def _orientations(size: tuple[int, int]) -> list[str]:
     return [orientation_of(*size)] if all(size) else []  # an erased photo has no size
 
@@ -152,6 +158,7 @@ batch_key: Final = ExactKey("batch", "@")
 creator_key: Final = ExactKey("creator", "%", _caseless_line, _creator_names, text="creator")
 filename_key: Final = ExactKey("filename", "&", _caseless, _unless_erased, text="filename")
 _KEYWORD_KEY: Final = ExactKey("keywords", "+", _caseless_line, list, text="keywords")
+_LICENCE_KEY: Final = ExactKey("details", "<", canonical_licence, _licences, text=LICENCE)
 _PRESET_KEY: Final = ExactKey(PRESET, "#", values=_preset_names)
 _METADATA_KEY: Final = ExactKey("metadata", "=", "\0".join, _metadata_values)
 
@@ -164,6 +171,7 @@ TERMS: Final[Mapping[str, SearchTerm]] = {
     "rating": SearchTerm(ExactKey(RATING, "*"), harmless=True),
     "batch": SearchTerm(batch_key, trash=True, at_upload=True),
     "metadata": SearchTerm(_METADATA_KEY),
+    "licence": SearchTerm(_LICENCE_KEY, Audience.ALL),
     "orientation": SearchTerm(ExactKey(SIZE, "^", str, _orientations), Audience.ALL, harmless=True),
     "q": SearchTerm(audience=Audience.ALL),
     "owner": SearchTerm(audience=Audience.ALL, trash=True),

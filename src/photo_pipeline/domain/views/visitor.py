@@ -15,12 +15,13 @@ from photo_pipeline.domain.rules.published_texts import shows_filename, visitor_
 from photo_pipeline.domain.values.facts.detect import DetectFacts
 from photo_pipeline.domain.values.search.label_rules import shown_facts
 from photo_pipeline.domain.values.texts.camera import Camera
+from photo_pipeline.domain.values.texts.table import Trait, names_with
 from photo_pipeline.domain.values.tolerant_model import TolerantModel
 from photo_pipeline.domain.views import document
 from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.runtime.urls.public_url import PublicUrl
 
-SEARCHED_TEXTS: Final = ("alt_text", "title", "headline", "caption", "keywords", "creator")
+SEARCHED_TEXTS: Final = names_with(Trait.SEARCHED | Trait.PUBLIC | Trait.TOP_LEVEL)
 """``q`` searches these texts and the tags for a visitor."""
 
 

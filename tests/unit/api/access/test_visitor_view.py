@@ -42,7 +42,7 @@ INTERNAL = {
     "owner": WORD,
     "uploaded_by": WORD,
     "metadata": {"phone": WORD},
-    "details": {"credit": WORD},
+    "details": {"city": WORD},
 }
 READS = {
     *("GET /photos", "GET /photos/{id}", "GET /status/{id}", "GET /photos/{id}/similar"),

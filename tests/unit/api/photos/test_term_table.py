@@ -80,6 +80,12 @@ TERMS = {
         "filename=a.JPG", {"filename": "A.jpg"}, {"filename": "a.jpg.png"}, is_personal=True
     ),
     "rating": Term("rating=-1,0", {"rating": 0}, {"rating": None}),
+    "licence": Term(
+        "licence=http://creativecommons.org/licenses/by/4.0/deed.es",
+        {"details": {"licence": "https://creativecommons.org/licenses/by/4.0/"}},
+        {"details": {"licence": "https://creativecommons.org/licenses/by-nc/4.0/"}},
+        is_personal=True,
+    ),
     "orientation": Term(
         "orientation=square", {"width": 105, "height": 100}, {"width": 100, "height": 106}
     ),

@@ -25,6 +25,7 @@ from photo_pipeline.domain.values.search.words import (
     split_words,
 )
 from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.domain.values.texts.licence import parse_licence
 from photo_pipeline.domain.values.uploads.batch import parse_batch
 from photo_pipeline.domain.values.uploads.file_names import plain_folder
 from photo_pipeline.errors import InvalidQueryError
@@ -103,6 +104,10 @@ def _parse_line(text: str) -> str:
     if line := one_line(text):
         return line
     raise ValueError("must not be empty")
+
+
+def _parse_licence_term(text: str) -> str:
+    return parse_licence(_parse_line(text))
 
 
 def _parse_filename(text: str) -> str:
@@ -237,6 +242,12 @@ class PhotoTerms(BaseModel, extra="forbid"):
     rating: validation.Several[Annotated[int, Field(ge=-1, le=5), _RATING]] = Field(
         default=(),
         description="Only photos with this `rating`. For at least four stars, send `4,5`.",
+    )
+    licence: _Exact[Annotated[str, BeforeValidator(_parse_licence_term)]] = Field(
+        default=(),
+        description="Only photos with this licence; also written `license`. The URLs of a Creative "
+        "Commons licence are equal despite `http`, a final slash, `deed.es` or `legalcode`.",
+        examples=["https://creativecommons.org/licenses/by/4.0/"],
     )
     orientation: validation.Several[Annotated[str, validation.OneOf(Orientation)]] = Field(
         default=(),
