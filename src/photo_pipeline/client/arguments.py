@@ -29,6 +29,7 @@ class TrashTerms(TypedDict, total=False):
     batch: Values
     preset: Values
     sha256: Values
+    former_sha256: Values
     id: Id | Sequence[Id]
     from_: date | str
     to: date | str

@@ -8,7 +8,12 @@ from typing import Any, Final, NamedTuple
 
 from photo_pipeline.api.uploading.file_names import decode_file_name, plain_name
 from photo_pipeline.cli.submit.sources.source import Source, short_hash
-from photo_pipeline.cli.submit.takedowns import ListItem, find_same_bytes, require_no_takedown
+from photo_pipeline.cli.submit.takedowns import (
+    ListItem,
+    find_former_bytes,
+    find_same_bytes,
+    require_no_takedown,
+)
 from photo_pipeline.client import Client, RefusedError
 from photo_pipeline.domain.values.pictures.edit import parse_point
 from photo_pipeline.domain.values.status import PhotoStatus
@@ -61,7 +66,8 @@ class UploadedPhotos:
         input list gives *source* other metadata, it is another photo, such as the same logo for
         another customer. But a photo from the same folder as *source* matches despite its metadata.
 
-        Without such a photo, raise TakenDownError if any photo with these bytes was taken down.
+        Without such a photo, raise TakenDownError if a photo that has or had these bytes was
+        taken down.
 
         If the API key may not list photos, nothing is found, and only idempotency keys prevent a
         second photo. If *source* should be *private*, *notify* of the photos that stay public.
@@ -98,6 +104,8 @@ class UploadedPhotos:
         if private:
             self._notify_of_public_copy(existing, source, notify)
         require_no_takedown(photos)
+        if self._can_search:
+            require_no_takedown(await find_former_bytes(service, sha256, identity.get("owner")))
         if unusable := next((match for match in matches if not match.is_usable), None):
             notify(
                 f"{source.display_location}: becomes a new photo, because {unusable.id} has "

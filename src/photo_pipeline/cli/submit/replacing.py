@@ -17,7 +17,12 @@ from photo_pipeline.cli.submit.privacy import hide, is_private
 from photo_pipeline.cli.submit.progress import Report
 from photo_pipeline.cli.submit.sources.fetching import LocalFile
 from photo_pipeline.cli.submit.sources.source import Source, short_hash
-from photo_pipeline.cli.submit.takedowns import find_same_bytes, require_no_takedown
+from photo_pipeline.cli.submit.takedowns import (
+    ListItem,
+    find_former_bytes,
+    find_same_bytes,
+    require_no_takedown,
+)
 from photo_pipeline.client import BusyError, Client, PhotoSummary, RefusedError, Uploaded
 from photo_pipeline.client.arguments import Terms
 from photo_pipeline.domain.values.stage import ORIGINAL
@@ -118,7 +123,7 @@ class Replacements:
             reason = f"{len(ids)} photos have this folder and name, such as {ids[0]} and {ids[1]}"
             raise NotReplacedError(AMBIGUOUS_PHOTO, f"{reason}; delete or move all but one")
         if not ids:
-            require_no_takedown(await find_same_bytes(service, exported.sha256, owner))
+            require_no_takedown(await _find_copies(service, exported.sha256, owner))
             await _require_no_takedown_by_name(service, namesakes, exported)
             return None
 
@@ -126,7 +131,7 @@ class Replacements:
         if photo.sha256 != exported.sha256:
             # A renumbered export can give this name to the file of another photo. But a copy with
             # the same name is a duplicate, which was removed so that one photo matches.
-            copies = await find_same_bytes(service, exported.sha256, owner)
+            copies = await _find_copies(service, exported.sha256, owner)
             namesake_ids = {each.id for each in namesakes}
             require_no_takedown(each for each in copies if each["id"] not in namesake_ids)
         return photo
@@ -144,6 +149,12 @@ class Replacements:
             self._session = await service.call("GET", "session")
         owner = self._session.get("owner")
         return None if owner is None else str(owner)
+
+
+async def _find_copies(service: Client, sha256: str, owner: str | None) -> list[ListItem]:
+    """Return the photos that have these bytes, or had them."""
+    copies = await find_same_bytes(service, sha256, owner)
+    return copies + await find_former_bytes(service, sha256, owner)
 
 
 async def _find_namesakes(service: Client, name: str, owner: str | None) -> list[PhotoSummary]:

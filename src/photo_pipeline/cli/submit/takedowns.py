@@ -13,7 +13,7 @@ ListItem = Mapping[str, Any]
 
 
 class TakenDownError(Exception):
-    """The photo ``photo_id`` has the file's bytes, and was taken down."""
+    """The photo ``photo_id`` has or had the file's bytes, and was taken down."""
 
     def __init__(self, photo_id: str, takedown: Takedown) -> None:
         super().__init__(describe_takedown(takedown))
@@ -27,7 +27,16 @@ def describe_takedown(takedown: Takedown) -> str:
 
 async def find_same_bytes(service: Client, sha256: str, owner: str | None) -> list[ListItem]:
     """Return the photos with these bytes, deleted ones too. Without *owner*, any owner matches."""
-    query = {"sha256": sha256, "status": ",".join(PhotoStatus), "limit": _PAGE_SIZE}
+    return await _find(service, "sha256", sha256, owner)
+
+
+async def find_former_bytes(service: Client, sha256: str, owner: str | None) -> list[ListItem]:
+    """Like ``find_same_bytes``, but return the photos in which these bytes were replaced."""
+    return await _find(service, "former_sha256", sha256, owner)
+
+
+async def _find(service: Client, term: str, sha256: str, owner: str | None) -> list[ListItem]:
+    query = {term: sha256, "status": ",".join(PhotoStatus), "limit": _PAGE_SIZE}
     if owner:
         query["owner"] = owner
     photos: list[ListItem] = []

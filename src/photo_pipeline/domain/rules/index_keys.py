@@ -29,7 +29,7 @@ SIZE: Final = "size"
 SOURCES: Final = (
     *("filename", "folder", PRESET, "headline", "caption", "keywords"),
     *("alt_text", "metadata", "found", "batch"),
-    *("title", "creator", "details", RATING, "edit", SIZE),
+    *("title", "creator", "details", RATING, "edit", SIZE, "former_checksums"),
 )
 """Fields of a status document. Stored documents rely on their order: only append."""
 WORD_SOURCES: Final = frozenset(
@@ -173,6 +173,7 @@ TERMS: Final[Mapping[str, SearchTerm]] = {
     "metadata": SearchTerm(_METADATA_KEY),
     "licence": SearchTerm(_LICENCE_KEY, Audience.ALL),
     "orientation": SearchTerm(ExactKey(SIZE, "^", str, _orientations), Audience.ALL, harmless=True),
+    "former_sha256": SearchTerm(ExactKey("former_checksums", ":", str.lower, list), trash=True),
     "q": SearchTerm(audience=Audience.ALL),
     "owner": SearchTerm(audience=Audience.ALL, trash=True),
     "sha256": SearchTerm(trash=True),

@@ -61,7 +61,7 @@ WITHOUT_KEY = {
 """Add a new route to one of these three only if it shows a visitor's key nothing internal."""
 REFUSED_TERMS = {
     *("outdated", "folder", "batch", "metadata", "stage", "error", "fingerprint"),
-    *("faces", "source", "sha256", "restorable", "hidden_by_job"),
+    *("faces", "source", "sha256", "former_sha256", "restorable", "hidden_by_job"),
     *("deleted_from", "deleted_to", "deleted_by_job", "filename", "rating"),
 }
 

@@ -98,6 +98,13 @@ TERMS = {
     ),
     "batch": Term("batch=7", {"batch": "7"}, {"batch": "70"}, is_personal=True, for_trash=True),
     "sha256": Term(f"sha256={'1' * 64}", {"sha256": "1" * 64}, is_personal=True, for_trash=True),
+    "former_sha256": Term(
+        f"former_sha256={'A' * 64}",
+        {"former_checksums": ("a" * 64,)},
+        {"sha256": "a" * 64},
+        is_personal=True,
+        for_trash=True,
+    ),
     "id": Term(f"id={first_id(EARLY)}", uploaded(EARLY), for_trash=True),
     "from_": Term("from=2002-01-01", uploaded(LATE), uploaded(EARLY), for_trash=True),
     "to": Term("to=2002-01-01", uploaded(EARLY), uploaded(LATE), for_trash=True),

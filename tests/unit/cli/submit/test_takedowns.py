@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from PIL import ExifTags, Image
 
+from photo_pipeline.cli.submit import takedowns
 from photo_pipeline.cli.submit.command import submit
 from photo_pipeline.cli.submit.dry_run import dry_run
 from photo_pipeline.client import Client, RefusedError
@@ -117,6 +118,30 @@ async def test_new_export_brings_no_photo_back(studio: Studio, takedown: str) ->
     assert await count_photos(studio) == 1
     if takedown in ("rejected", "held", "hidden", "covered"):
         assert not (await studio.client.status(photo_id)).public
+
+
+@pytest.mark.parametrize("takedown", ["deleted", "hidden"])
+async def test_former_file_brings_no_photo_back(studio: Studio, takedown: str) -> None:
+    photo_id = (await studio.run())["1.jpg"]["id"]
+    studio.write({"1.jpg": jpeg(1)})
+    assert await studio.has_file((await studio.run())["1.jpg"], jpeg(1))
+    await TAKEDOWNS[takedown](studio.client, photo_id)
+    studio.write({"old.jpg": jpeg()})
+
+    for replaces in (False, True):
+        results = await studio.run(PORTFOLIO, studio.export / "old.jpg", replaces=replaces)
+        assert (results["old.jpg"]["id"], results["old.jpg"]["takedown"]) == (photo_id, takedown)
+    assert await count_photos(studio) == 1
+
+
+async def test_takedown_on_a_later_page_counts(studio: Studio, monkeypatch) -> None:
+    monkeypatch.setattr(takedowns, "_PAGE_SIZE", "1")
+    photo_id = await import_and_take_down(studio, "hidden")
+    await studio.client.upload(jpeg(), filename="newer.jpg", owner="ada")
+
+    result = (await studio.run(PORTFOLIO, replaces=False))["1.jpg"]
+
+    assert (result["id"], result["takedown"]) == (photo_id, "hidden")
 
 
 async def test_command_names_what_it_leaves_out_and_again_uploads_it(studio: Studio) -> None:

@@ -332,6 +332,9 @@ class PhotoTerms(BaseModel, extra="forbid"):
     sha256: validation.Several[Annotated[str, SHA256]] = Field(
         default=(), description="Only photos whose file has this SHA-256, in hexadecimal digits."
     )
+    former_sha256: validation.Several[Annotated[str, SHA256]] = Field(
+        default=(), description="Only photos whose file with this SHA-256 was replaced."
+    )
 
     id: Annotated[tuple[Annotated[str, _ID], ...], validation.splitting(MAX_QUERY_IDS)] = Field(
         default=(), description=f"Only these photos, at most {MAX_QUERY_IDS}."
