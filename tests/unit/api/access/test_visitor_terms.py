@@ -15,6 +15,7 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import recent
 from photo_pipeline.cli import commands
+from photo_pipeline.client import Client
 from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.removal.trash import new_trash, photo_trashed
@@ -24,6 +25,7 @@ from photo_pipeline.domain.values.search.terms import SearchTerms
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.domain.values.texts.fields import TextLayers
 from photo_pipeline.errors import SettingsError
+from photo_pipeline.storage.mongo.queries import photo_counts
 from support.api import api_over
 from support.fakes.stores import FakeSessions
 from support.owners import KEYS, OPERATOR, Caller
@@ -43,17 +45,26 @@ LINES = [
     key_line("plain", [Scope.READ], PLAIN_KEY, KeyLimits(view="visitor")),
     key_line("site", [Scope.READ], KEY_WITH_OWNERS, KeyLimits(view="visitor", owners="shown")),
 ]
-NEW_TERMS = ["color=red", "orientation=landscape", f"licence={LICENCE}", "preset=web"]
+PUBLIC = {"public", "covered", "blurred", "stripped"}
+FOUND = {
+    "orientation=landscape": PUBLIC,
+    "preset=web": PUBLIC,
+    "color=red": PUBLIC - {"blurred"},  # the colours are those before the blur
+    "color=red&match=all": PUBLIC - {"blurred"},
+    f"licence={LICENCE}": PUBLIC - {"stripped"},
+}
+"""The photos that each query finds for a visitor."""
 
 
 def photo_with(tag: str, stages: Mapping[str, Any] | None = None, **fields: Any) -> Photo:
-    """Return a public photo that each of the NEW_TERMS finds, unless the arguments change that."""
+    """Return a public photo that each query in FOUND finds, unless the arguments change that."""
     layers = TextLayers(embedded=RIGHTS)
     photo = make_photo([RESIZE], stages={RESIZE: slot_with(RESIZE, ["640"], edited=True)})
     defaults = {
         "status": PhotoStatus.DONE,
         "owner": OWNER,
         "folder": FOLDER,
+        "published_at": photo.created_at,
         "width": 640,
         "height": 480,
         "preset": Preset(name="web", stages={RESIZE: {}, **(stages or {})}),
@@ -64,7 +75,7 @@ def photo_with(tag: str, stages: Mapping[str, Any] | None = None, **fields: Any)
 
 
 def judged(verdict: Verdict) -> Moderation:
-    return Moderation(gate=Gate.REVIEW, verdict=verdict)
+    return Moderation(gate=Gate.HOLD, verdict=verdict)
 
 
 @pytest.fixture
@@ -87,9 +98,6 @@ async def names(world: World) -> dict[str, str]:
     deletion = photo_trashed(trashed, new_trash(3600), at=utc_now())
     assert (await world.photos.apply(trashed.id, trashed.run, deletion)).applied
     return {photo.id: name for name, photo in photos.items()}
-
-
-PUBLIC = {"public", "covered", "blurred", "stripped"}
 
 
 @pytest.fixture
@@ -116,7 +124,7 @@ async def visitors(key: Caller) -> dict[str, tuple[Caller, str]]:
     }
 
 
-@pytest.mark.parametrize("term", NEW_TERMS)
+@pytest.mark.parametrize("term", [*FOUND, "order=published"])
 async def test_term_finds_and_counts_only_what_the_caller_sees(visitors, names, term) -> None:
     for kind, (caller, view) in visitors.items():
         path = f"/photos?{view}&{term}&count=true"
@@ -124,18 +132,16 @@ async def test_term_finds_and_counts_only_what_the_caller_sees(visitors, names, 
             problem = await caller.json(path, status=400)
             assert "preset: not with a share's token" in problem["detail"]
             continue
-        expected = PUBLIC | {"private"} if kind == "guest" else PUBLIC
-        if term.startswith("licence"):
-            expected = expected - {"stripped"}
+        expected = FOUND.get(term, PUBLIC) | ({"private"} if kind == "guest" else set())
 
         page = await caller.json(path)
         assert {names[item["id"]] for item in page["items"]} == expected, kind
         assert (await caller.json(f"{path}&limit=1"))["total"] == len(expected), kind
 
 
-@pytest.mark.parametrize("term", ["", *NEW_TERMS])
+@pytest.mark.parametrize("term", ["", *FOUND])
 async def test_topics_and_days_count_only_public_photos(key, visitors, names, term) -> None:
-    expected = PUBLIC - {"stripped"} if term.startswith("licence") else PUBLIC
+    expected = FOUND.get(term, PUBLIC)
     own_topics = await key.json(f"/labels?{term}")
     assert "held" in {each["name"] for each in own_topics["labels"]}
 
@@ -159,6 +165,21 @@ async def test_private_photos_do_not_displace_topics(key: Caller, world: World) 
     topics = await replace(key, secret=PLAIN_KEY).json("/labels?limit=1")
 
     assert topics == {"labels": [{"name": "zebra", "photos": 1}]}
+
+
+async def test_many_photos_get_estimated_topics(key: Caller, names, monkeypatch) -> None:
+    monkeypatch.setattr(photo_counts, "MAX_TAGGED", 2)
+
+    async with Client(key.url, PLAIN_KEY) as client:
+        (topic,) = (await client.labels(language="es", limit=1)).labels
+
+    assert (topic.name, topic.text, topic.estimated) == ("cat", "gato", True)
+
+
+async def test_visitors_get_the_time_of_publication(visitors, names) -> None:
+    for kind, (caller, view) in visitors.items():
+        page = await caller.json(f"/photos?{view}")
+        assert all(item["published_at"] for item in page["items"]), kind
 
 
 async def test_token_gets_only_its_owners_topics(key: Caller, names) -> None:

@@ -9,6 +9,8 @@ import numpy as np
 import pytest
 from aiohttp.test_utils import TestClient, TestServer
 
+from photo_pipeline.api.access.api_keys.keys import Keyring, digest_of, parse_keys
+from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search import best_matches
 from photo_pipeline.domain.messages.search import SearchRequest, SearchResponse
@@ -25,6 +27,7 @@ from photo_pipeline.search.index import VectorIndex
 from photo_pipeline.search.live_index import LiveIndex
 from photo_pipeline.search.server import SearchServer
 from support.api import Client, api_over
+from support.fakes.stores import FakeSessions
 from support.owners import Caller
 from support.pipeline import World, make_photo
 from support.renditions import slot_with
@@ -162,6 +165,21 @@ async def test_public_matches_have_only_public_renditions(library: Library) -> N
         assert (item["id"], [each["name"] for each in item["renditions"]]) == (public, ["shown"])
     assert (await library.get("/photos?about=a+dog&public=true&count=true"))["total"] == 1
     assert await library.ids("/photos?about=a+dog&public=false") == [private, without_picture]
+
+
+@pytest.mark.parametrize(("limits", "owner"), [("", None), ("owners=shown", "ada")])
+async def test_matches_have_the_owner_only_for_its_key(library: Library, limits, owner) -> None:
+    await library.add(0.3, **_with_renditions(owner="ada"))
+    other = await library.add(0.0, **_with_renditions(owner="ada"))
+    keys = parse_keys(f"site read view=visitor {limits} {digest_of('photo_site').hex()}")
+    access = AccessControl(sessions=FakeSessions(), keyring=Keyring(keys))
+    app = api_over(library.world, access=access)
+    app[SERVICES] = replace(app[SERVICES], ask_search=library.client.app[SERVICES].ask_search)
+
+    async with TestClient(TestServer(app), headers={"X-API-Key": "photo_site"}) as client:
+        for path in ("/photos?about=a+dog", f"/photos/{other}/similar"):
+            page = await replace(library, client=client).get(path)
+            assert {item.get("owner") for item in page["items"]} == {owner}
 
 
 async def test_photo_that_is_hidden_during_a_public_search_is_left_out(

@@ -137,7 +137,7 @@ async def test_former_file_brings_no_photo_back(studio: Studio, takedown: str) -
 async def test_takedown_on_a_later_page_counts(studio: Studio, monkeypatch) -> None:
     monkeypatch.setattr(takedowns, "_PAGE_SIZE", "1")
     photo_id = await import_and_take_down(studio, "hidden")
-    await studio.client.upload(jpeg(), filename="newer.jpg", owner="ada")
+    await studio.client.upload(jpeg(), name="newer.jpg", owner="ada")
 
     result = (await studio.run(PORTFOLIO, replaces=False))["1.jpg"]
 

@@ -132,6 +132,7 @@ class BestMatches:
                 public_url,
                 for_visitors=self.selection.for_visitors,
                 for_guests=self.selection.for_guests,
+                shows_owner=self.selection.shows_owners,
             )
             items.append(item.model_copy(update={"score": score}))
         if self.selection.public:
