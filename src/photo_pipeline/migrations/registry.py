@@ -6,6 +6,7 @@ from typing import Final
 from photo_pipeline.migrations import (
     clean_renditions,
     job_terms,
+    licences,
     publication_times,
     search_keys,
     tombstones,
@@ -20,6 +21,7 @@ MIGRATIONS: Final[tuple[Migration, ...]] = (
     tombstones.MIGRATION,
     job_terms.MIGRATION,
     publication_times.MIGRATION,
+    licences.MIGRATION,
 )
 """They run side by side, so none may depend on another."""
 
