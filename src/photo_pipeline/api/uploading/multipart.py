@@ -80,6 +80,7 @@ class MultipartReader:
         while (item := await self._next_item()) is not _EndOf.BODY:
             if isinstance(item, dict):
                 return self._part(item)
+        self._check_framing()
         return None
 
     def _part(self, headers: _Headers) -> Part:
@@ -104,6 +105,7 @@ class MultipartReader:
 
     async def _next_item(self) -> _Headers | bytes | _EndOf:
         while not self._parsed.items:
+            self._check_framing()
             self._parse(await self._receive())
         return self._parsed.items.popleft()
 
@@ -128,6 +130,9 @@ class MultipartReader:
             raise InvalidRequestError(
                 f"malformed multipart body: invalid boundary or headers of a part: {error}"
             ) from None
+
+    def _check_framing(self) -> None:
+        """Call this only when all parsed parts are read, so that the limit of parts comes first."""
         if self._received_bytes - self._parsed.content_bytes > MAX_FRAMING_BYTES:
             raise InvalidRequestError(
                 f"malformed multipart body: more than {MAX_FRAMING_BYTES} bytes are not the "

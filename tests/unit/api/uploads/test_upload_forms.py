@@ -79,6 +79,15 @@ async def test_a_mistake_is_named(client: Client, parts: list[Part], detail: str
     assert problem["detail"].startswith(detail)
 
 
+async def test_thousands_of_fields_name_the_limit_of_parts(client: Client) -> None:
+    """Their headers also exceed the limit for bytes outside the parts, within a single read."""
+    field = b'--b\r\nContent-Disposition: form-data; name="tag"\r\n\r\na\r\n'
+    headers = {"Content-Type": "multipart/form-data; boundary=b"}
+    async with client.post("/upload/", data=field * 3000 + b"--b--", headers=headers) as response:
+        problem = await response.json()
+    assert problem["detail"] == f"the form has more than {MAX_PARTS} parts"
+
+
 async def test_form_texts_override_embedded_metadata(world: World, client: Client) -> None:
     texts = [("caption", "Two\r\nships"), ("keywords", "harbour, ships,"), ("creator", "Ann Lee")]
     async with client.post("/upload/", data=_form([FILE, ("headline", " "), *texts])) as response:
