@@ -84,7 +84,8 @@ async def test_clients_fetch_pictures_from_s3(s3_fleet: Fleet, s3: S3Server) -> 
         assert response.headers["Cache-Control"] == "public, max-age=31536000, immutable"
         assert response.headers["Content-Disposition"].startswith('inline; filename="photo-640')
     clean = next(each for each in document["renditions"] if each.get("reserved"))
-    async with http.get(f"{api.url}{clean['url']}&download=Señal 海") as response:
+    clean_path = f"/photos/{document['id']}/{clean['name']}"  # its url is signed
+    async with http.get(f"{api.url}{clean_path}?download=Señal 海") as response:
         assert [each.status for each in response.history] == [307, 302]
         assert response.content_disposition.type == "attachment"
         assert response.content_disposition.filename == "Señal 海.jpg"
