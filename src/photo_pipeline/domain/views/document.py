@@ -40,6 +40,7 @@ from photo_pipeline.domain.values.facts.detect import (
     DOUBTFUL_FACES,
     FINGERPRINTS,
     FLAGS,
+    SUBJECT,
     DetectFacts,
 )
 from photo_pipeline.domain.values.moderation import WAITING, Flag, Moderation, only_lacks_check
@@ -444,7 +445,10 @@ def picture_version(photo: Photo) -> str:
     preset_point = default_focal_point(photo.preset.stages)
     framing = photo.resizing.framing
     doubtful_faces = photo.detection.doubtful_faces
-    return _short_hash([legacy, FRAMING_VERSION, preset_point, framing, doubtful_faces])
+    parts: list[object] = [legacy, FRAMING_VERSION, preset_point, framing, doubtful_faces]
+    if subject := photo.detection.subject:  # photos without this fact keep their URLs
+        parts.append(subject)
+    return _short_hash(parts)
 
 
 def legacy_picture_version(photo: Photo) -> str:
@@ -620,7 +624,7 @@ def _public_facts(photo: Photo) -> dict[str, dict[str, Any]]:
         stage_facts.pop(WIDENED_PALETTE, None)
     for name in (*OF_FILE, ALT_TEXT, EMBEDDED, EDITED, FRAMING):
         facts.get(RESIZE, {}).pop(name, None)
-    for name in (FINGERPRINTS, DOUBTFUL_FACES):
+    for name in (FINGERPRINTS, DOUBTFUL_FACES, SUBJECT):
         facts.get(DETECT, {}).pop(name, None)
     return facts
 
