@@ -29,7 +29,11 @@ from photo_pipeline.storage.mongo.queries.photo_indexes import (
 )
 from photo_pipeline.storage.mongo.queries.public_photos import public_condition
 from photo_pipeline.storage.mongo.queries.shared_photos import shared_condition
-from photo_pipeline.storage.mongo.queries.visitor_texts import SHOWS_FILENAME, readable_condition
+from photo_pipeline.storage.mongo.queries.visitor_texts import (
+    NOT_BLURRED,
+    SHOWS_FILENAME,
+    readable_condition,
+)
 from photo_pipeline.storage.photos import Selection
 
 MAX_COMPLETIONS: Final = 20
@@ -203,6 +207,8 @@ def _visitor_conditions(selection: Selection) -> list[Document]:
         return []
     conditions = [_visible_word(word, selection) for word in selection.words]
     conditions += [_shows(text) for keys in selection.keys if (text := text_of(keys[0]))]
+    if selection.any_colour or selection.all_colours:  # they are measured before the blur
+        conditions.append(NOT_BLURRED)
     if selection.without_alt_text:
         is_readable = readable_condition(ALT_TEXT)
         conditions.append({"$or": [WITHOUT_ALT_TEXT, {"$nor": [is_readable]}]})
