@@ -242,7 +242,7 @@ class Fake:
                 "folder": self.fields[photo_id].get("folder"),
             }
             for photo_id in reversed(self.names)
-            if self.sums[photo_id] == request.query["sha256"]
+            if self.sums[photo_id] == request.query.get("sha256")  # it has no former files
             and self.lives.get(self.names[photo_id]) != DELETED
         ]
         return web.json_response({"items": found, "next_cursor": None})
