@@ -95,7 +95,9 @@ async def test_dry_run_predicts_the_import(fleet: Fleet, tmp_path: Path) -> None
         photo = await client.call("GET", "photos", ids["IMG_0.jpg"])
     assert (photo["caption"], photo["taken_at"]) == ("Ferry 0", TAKEN)
     assert photo["origin"]["source_type"] == "trainedAlgorithmicMedia"
-    assert photo["details"] == {"web_statement": "https://example.org/terms"}
+    assert photo["details"] == dict.fromkeys(
+        ("web_statement", "licence"), "https://example.org/terms"
+    )
     assert photo["data_mining"]
 
 

@@ -128,6 +128,7 @@ CASES: Mapping[str, tuple[list[str], dict[str, Any]]] = {
             "taken_at": "1974-08-03T15:00:00",
             "details": {
                 "web_statement": "https://example.org/licence",
+                "licence": "https://example.org/licence",
                 "keyword_paths": "Sea|Ships",
             },
         },
@@ -217,4 +218,5 @@ def test_renditions_have_only_the_rights_of_a_sidecar_by_default(folder: Path) -
     )
     tags = _rendition_tags(folder, "agency", subject)
     assert RESERVED.endswith(tags.pop("DataMining"))
-    assert tags == {"DigitalSourceType": SOURCE_TYPE, "WebStatement": "https://example.org/licence"}
+    licence = dict.fromkeys(("WebStatement", "License"), "https://example.org/licence")
+    assert tags == {"DigitalSourceType": SOURCE_TYPE, **licence}

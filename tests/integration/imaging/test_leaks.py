@@ -10,11 +10,13 @@ from typing import Any
 import pytest
 from PIL import Image, ImageDraw
 
+from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.values.pictures.formats import FORMATS
 from photo_pipeline.domain.values.stage import ORIGINAL, Picture
 from photo_pipeline.imaging.checks.privacy import privacy
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.metadata.file_metadata import read_metadata, save_options
+from photo_pipeline.imaging.metadata.upload import read_upload
 from photo_pipeline.pipeline.stages.resize import ResizeParameters, resize
 from photo_pipeline.pipeline.stages.watermark import WatermarkParameters, watermark
 from support.exiftool import seen_in_each
@@ -29,6 +31,7 @@ ALLOWED = {
     "XMP-dc:Rights": COPYRIGHT,
     "XMP-xmpRights:UsageTerms": TERMS,
     "XMP-xmpRights:WebStatement": STATEMENT,
+    "XMP-cc:License": STATEMENT,
 }
 KEPT = {"creator": CREATOR, "copyright": COPYRIGHT}
 TAGS = {
@@ -108,7 +111,7 @@ def removed(one: Picture) -> set[str]:
 
 def test_every_format_has_only_the_kept_fields(planted: bytes, tmp_path: Path) -> None:
     source = read_metadata(planted)
-    kept = source.kept(("copyright", "creator", "licence"))
+    kept = read_upload(planted).fields_to_write(MetadataParameters())
     image = open_upright(planted, 160)
     paths = [tmp_path / f"rendition.{FORMATS[format_].extension}" for format_ in OUTPUTS]
     for format_, path in zip(OUTPUTS, paths, strict=True):

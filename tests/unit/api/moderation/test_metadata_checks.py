@@ -47,6 +47,8 @@ def flags(preset_name: str = "rights", **embedded: str) -> list[str]:
 @pytest.mark.parametrize("name", FURTHER_TEXTS)
 def test_text_of_the_file_is_checked_if_a_picture_keeps_it(name: str) -> None:
     texts = {name: WORDS}
+    if name == "licence":  # it must be a URL; "sa" is a listed word
+        texts[name] = "https://creativecommons.org/licenses/by-sa/4.0/"
     assert (flags(**texts), flags("original", **texts)) == (["word"], ["word"])
     assert flags("bare", **texts) == []
 

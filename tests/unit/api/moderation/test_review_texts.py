@@ -48,6 +48,7 @@ def test_web_ui_lists_every_writable_text() -> None:
 
 async def test_review_item_has_every_writable_text(site: FakeSite) -> None:
     texts = {name: f"my {name}" for name in FREE_TEXTS} | {"keywords": ["my keyword"]}
+    texts["licence"] = "https://example.org/my-licence"
     assert await site.send(site.owner, "PATCH", "/photos/{}", json=texts) == 200
     await site.report(reason="spam")
     (item,) = (await site.json("GET", "/review"))["items"]
