@@ -71,7 +71,7 @@ async def taken_horizon(
     index_query = {name: value for name, value in matching.items() if name in indexed_fields}
     other_terms = [term for term in _terms(matching) if not term.keys() <= index_query.keys()]
     if bounds:
-        other_terms.append(within({}, bounds))
+        other_terms.append(_period_term(matching, bounds))
     index_suffices = index_query == matching and not bounds
     if index_suffices or await _any_rare(photos, other_terms):
         return None
@@ -94,7 +94,7 @@ async def published_horizon(
         return None
     terms = list(_terms(matching))
     if bounds:
-        terms.append(within({}, bounds))
+        terms.append(_period_term(matching, bounds))
     times = {"$gte": EPOCH, "$lt": after.published_at} if after else {"$gte": EPOCH}
     time = await _farthest(photos, terms, {PUBLISHED_AT: times}, (PUBLISHED_AT, DESCENDING))
     return None if time is None else PublishedKey(time, FIRST_ID)  # after all photos of that time
@@ -113,6 +113,11 @@ def _terms(matching: Document) -> Iterator[Document]:
             yield {**condition, "status": matching["status"]}
         else:
             yield condition
+
+
+def _period_term(matching: Document, bounds: Document) -> Document:
+    """Return the term for *bounds* on the upload time, whose index begins with the status."""
+    return within({"status": matching["status"]}, bounds)
 
 
 async def _any_rare(photos: Collection, terms: list[Document]) -> bool:
