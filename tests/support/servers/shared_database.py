@@ -29,7 +29,7 @@ NEEDED_INDEXES = {
     photo_indexes.BY_KEY,
     photo_indexes.BY_STATUS,
     photo_indexes.OLD_KEYS,
-    "by_tag",
+    "newest_by_tag",
     "owner_1_batch_1__id_1",
     "updated_at_1",
 }

@@ -36,7 +36,7 @@ async def replayed(photos: MongoPhotos) -> list[str]:
 async def photos(world: World) -> AsyncIterator[MongoPhotos]:
     """The store with the indexes for an owner's list, which other tests do without."""
     collection = world.photos.database["photos"]
-    wanted = ("by_owner", "owner_1_status_1_bytes_1")
+    wanted = ("newest_by_owner", "owner_1_status_1_bytes_1")
     of_lists = [each for each in INDEXES if each.document["name"] in wanted]
     names = await collection.create_indexes(of_lists)
     yield world.photos

@@ -58,9 +58,9 @@ DECIDED: Final[Document] = {"moderation.by": {"$gt": ""}}
 
 _DECIDED_IN_TRASH: Final[Document] = {f"{SAVED_FIELDS}.moderation.by": {"$gt": ""}}
 
-BY_STATUS: Final = "by_status"
+BY_STATUS: Final = "newest_by_status"
 BY_KEY: Final = "by_key"
-BY_VALUE: Final = "by_value"
+BY_VALUE: Final = "newest_by_value"
 BY_END: Final = "by_end"
 _OLD_KEYS_PREFIX: Final = "keys_before_"
 OLD_KEYS: Final = f"{_OLD_KEYS_PREFIX}{KEYS_VERSION}"
@@ -98,12 +98,14 @@ _WILDCARD: Final = IndexModel(
 LIST_INDEXES: Final[Mapping[str, Mapping[str, IndexModel]]] = {
     SHORT_SORT_KEY: {
         "status": _index(BY_STATUS, *_BY_UPLOAD),
-        "owner": _index("by_owner", "owner", *_BY_UPLOAD, only=_with("owner")),
-        "position.stage": _index("by_stage", "position.stage", "status", _NEWEST, only=_AT_A_STAGE),
-        TAGS: _index("by_tag", TAGS, _NEWEST, only=_with(TAGS)),
+        "owner": _index("newest_by_owner", "owner", *_BY_UPLOAD, only=_with("owner")),
+        "position.stage": _index(
+            "newest_by_stage", "position.stage", "status", _NEWEST, only=_AT_A_STAGE
+        ),
+        TAGS: _index("newest_by_tag", TAGS, _NEWEST, only=_with(TAGS)),
         # Includes photos without keys, so that ``reconcile`` can find them and add keys.
         KEYS: _index(BY_KEY, KEYS, _NEWEST),
-        "alt_text": _index("without_alt_text", "alt_text", _NEWEST, only=WITHOUT_ALT_TEXT),
+        "alt_text": _index("newest_without_alt_text", "alt_text", _NEWEST, only=WITHOUT_ALT_TEXT),
         **dict.fromkeys(VALUES, _WILDCARD),
     },
     TAKEN_AT: {  # includes photos without a date, which sort last
