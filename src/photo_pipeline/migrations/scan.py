@@ -9,8 +9,6 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
-from pymongo import ASCENDING
-
 from photo_pipeline.runtime.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database, Document, find_all
@@ -19,7 +17,7 @@ PAGE_SIZE: Final = 500
 PAUSE_S: Final = 0.025  # after each page, so that MongoDB has time for requests
 
 _END: Final = "end"
-_BY_ID: Final = [("_id", ASCENDING)]
+_BY_ID: Final = [("_id", 1)]
 
 type MigratePage = Callable[[Database, Sequence[Document]], Awaitable[int]]
 """Migrate some documents, and return how many have changed.

@@ -19,6 +19,8 @@ from photo_pipeline.storage.mongo.client import mongo_errors, open_database
 from photo_pipeline.storage.mongo.events.purges import MongoPurges, PurgeBacklog
 from photo_pipeline.storage.mongo.installation.health_reports import MongoHealthReports
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from support.pipeline import make_photo
 from support.servers.shared_database import separate_database
 
 
@@ -185,3 +187,12 @@ async def test_late_purges_are_named(
     with separate_database() as url:
         findings = await running_findings(read_settings({"PHOTO_MONGO_URL": url}), own)
     assert [finding.text for finding in findings.values()] == expected
+
+
+async def test_unfinished_migrations_are_named() -> None:
+    own = {"MongoDB": ok(""), "RabbitMQ": failed("not asked", "")}
+    with separate_database() as url:
+        async with open_database(url) as database:
+            await MongoPhotos(database).insert(make_photo())
+        findings = await running_findings(read_settings({"PHOTO_MONGO_URL": url}), own)
+    assert "times of publication" in findings["running: migrations"].text

@@ -186,7 +186,7 @@ async def _step(calendar: Calendar, cursor: str | None, limit: int) -> DayPage:
     if horizon is None:  # all days are counted
         return DayPage(items=days, next_cursor=None)
     # The next step begins at the horizon or after the last counted day, whichever is older.
-    at_horizon = horizon.cursor if isinstance(horizon, TakenKey) else horizon
+    at_horizon = horizon if isinstance(horizon, str | None) else horizon.cursor
     next_cursor = calendar.older(at_horizon, cursor or at_horizon)
     return DayPage(items=days, next_cursor=next_cursor, incomplete=True)
 
