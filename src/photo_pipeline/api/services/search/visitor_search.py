@@ -45,6 +45,7 @@ class ViewedTerms(ViewQuery, PhotoTerms):
         return self.view == GUEST
 
     @property
+    @override
     def shows_owners(self) -> bool:
         return self.view == VISITOR_WITH_OWNERS
 
