@@ -7,6 +7,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from lifecycle.feed_checks import FeedChecks
 from lifecycle.model import (
     BACK_END,
     BLURRED,
@@ -15,6 +16,7 @@ from lifecycle.model import (
     CROP,
     EDITS,
     FIXED_CREATOR,
+    LICENCES,
     LOOKALIKE,
     MAX_LISTED_REPORTS,
     MODERATOR,
@@ -62,6 +64,7 @@ class Checks:
 
     def __init__(self, service: Service, library: Library, owners: list[str]) -> None:
         self.service, self.library, self.owners = service, library, owners
+        self.feed = FeedChecks(service)
         self.revoked: list[str] = []  # the callers whose tokens an erasure has revoked
         self.erased_at: dict[str, int] = {}  # the words of finished erasures
         self.unreported: dict[str, PendingEvent] = {}  # the latest deletion or restore, by photo id
@@ -126,7 +129,7 @@ class Checks:
 
     def _metadata(self, photo: Photo, renditions: list[Response]) -> None:
         """Check that the *renditions* have the credits of the photo's latest run, or none."""
-        kept = photo.embedded if Gets.METADATA in photo.rules.gets else Credits(None, None)
+        kept = photo.embedded if Gets.METADATA in photo.rules.gets else Credits(None, None, None)
         if kept is None:
             return
         for response in renditions:
@@ -134,6 +137,8 @@ class Checks:
                 text = response.body.decode("latin-1")
                 notices = set(re.findall(rf"{NOTICE}\d{{4}}", text))
                 assert notices == {kept.copyright} - {None}, f"{photo} is served with {notices}"
+                licences = {url for url in LICENCES if url in text}
+                assert licences == {kept.licence} - {None}, f"{photo} is served with {licences}"
                 has_creator = "dc:creator" in text
                 assert has_creator == bool(kept.creator), f"creator: {has_creator}; {photo}"
 
@@ -196,6 +201,7 @@ class Checks:
         not_served = {photo.id for photo in library.living} - served
         assert _listed(others) == dict.fromkeys(not_served, False), f"visitors get {served}"
         assert b"sig=" not in public.body, f"a visitor's list has a signed URL: {public.body!r}"
+        self.feed.lists([photo for photo in library.photos if photo.id in served])
 
     def awaits_detection(self, photo: Photo) -> None:
         """Check that a new picture is not served while its run waits for detection."""
@@ -307,6 +313,7 @@ class Checks:
                 caption=document["caption"],
                 folder=document["folder"],
                 copyright=document["copyright"],
+                licence=document["details"].get("licence"),
                 rules=self._read_preset(photo, document),
                 creator=document["creator"],
                 drawn=_drawn_creator(document),
@@ -317,6 +324,7 @@ class Checks:
             )
             assert document["cover"] in (None, [list(EDITS[photo.edit].region)]), document["cover"]
         assert document["public"] == photo.public, f"{photo}: {document}"
+        self.feed.photo(document)
         return document
 
     def _trash(self, photo: Photo, document: dict[str, Any]) -> None:

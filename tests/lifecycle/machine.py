@@ -41,6 +41,7 @@ from lifecycle.model import (
     CREATORS,
     EDITS,
     FIXED_CREATOR,
+    LICENCES,
     LOOKALIKE,
     MAX_BYTES,
     MAX_PHOTOS,
@@ -68,6 +69,7 @@ from support.tus import BYTES, VERSION, metadata
 
 callers = st.sampled_from(("owner", "owner", BACK_END, "stranger"))
 creators = st.sampled_from(CREATORS)
+licences = st.sampled_from((*LICENCES, None))
 good_files = st.sampled_from(("new", "new", "new", "same", "spam", "lookalike", "copied"))
 bad_files = st.sampled_from(("truncated", "truncated", "text", "padded"))
 sizes = st.sampled_from((0, 100))
@@ -295,7 +297,8 @@ class PhotoLife(
 
     def add_photo(self, photo_id: str, fields: dict[str, Any]) -> Photo:
         photo = self.library.add(id=photo_id, **fields)
-        self.check.photo(photo)
+        document = self.check.photo(photo)
+        assert not (photo.private and document["published_at"]), f"the draft {photo} is published"
         self.check.awaits_detection(photo)
         photo.see()
         return photo
@@ -463,6 +466,17 @@ class PhotoLife(
                 photo.run()
         if was_public and photo.public and not moves_focus:
             self.check.stays_public(photo)
+        self.check.photo(photo)
+
+    @has_photos
+    @rule(number=photos, caller=callers, licence=licences)
+    @at_most_every(4)
+    def choose_licence(self, number: int, caller: str, licence: str | None) -> None:
+        photo = self.pick(number)
+        if self.send(
+            self.name_caller(caller, photo), "PATCH", "/photos/{}", photo, licence=licence
+        ):
+            photo.change_texts(self.library.presets[photo.preset], licence=licence)
         self.check.photo(photo)
 
     @has_photos
@@ -1089,6 +1103,7 @@ class PhotoLife(
         self.service.back_up(delete=delete)
         self.library.back_up()
         self.jobs.back_up()
+        self.check.feed.back_up()
         self.busy_backup = self.recovery_preset = None
 
     def end_runs(self) -> None:
@@ -1156,6 +1171,7 @@ class PhotoLife(
         self.end_shares(*self.owners)
         self.library.restore(preset)
         self.jobs.restore()
+        self.check.feed.restore()
         self.recovery_output = output
         for photo in self.library.photos:
             if self.service.has_blank_copyright(photo.id):

@@ -55,6 +55,7 @@ WAITING = frozenset({"review", "blocked"})
 DECIDED = frozenset({"approved", "rejected"})
 CREATORS = ("X", "Y")  # short enough for the watermark of a tiny picture
 FIXED_CREATOR = "Z"
+LICENCES = tuple(f"https://creativecommons.org/licenses/{kind}/4.0/" for kind in ("by", "by-nd"))
 
 
 class Edit(NamedTuple):
@@ -101,6 +102,7 @@ class Decision(NamedTuple):
 class Credits(NamedTuple):
     creator: str | None
     copyright: str | None
+    licence: str | None
 
 
 class FormerPicture(NamedTuple):
@@ -142,6 +144,7 @@ class Photo:
     copyright_cleared: bool = False  # by an edit, which overrides every file
     copyright_was_cleared: bool = field(default=False, compare=False)  # a restore may forget it
     drawn: str | None = None  # the creator that the watermark shows
+    licence: str | None = None  # no file has one
     embedded: Credits | None = None  # in the metadata of the renditions; None if unknown
     edit: str = "none"
     covered: bool = False  # the ``region`` of its edit
@@ -408,7 +411,7 @@ class Photo:
     @also_for_twins
     def run(self) -> None:
         """Make the pictures again. An approval stays, unless the preset holds the new watermark."""
-        self.embedded = Credits(self.creator, self.copyright)
+        self.embedded = Credits(self.creator, self.copyright, self.licence)
         self.run_replaces = False
         self.running = self.rules.detected is not None
         before, self.drawn = self.drawn, self.creator if self.rules.credited else None
@@ -857,6 +860,7 @@ class Photo:
         self.allow(creator=creators, drawn={None, *then_or_now("drawn"), *creators})
         self.allow(caption=then_or_now("caption") if saved else {None})
         self.allow(folder=saved.possible("folder") if saved else {None})
+        self.allow(licence=saved.possible("licence") if saved else {None})
         self._restore_copyright(saved)
         self.allow(rules=self.possible("rules") | self.presets)
         self.preset_offered_at = now()

@@ -9,7 +9,7 @@ Write the expected behaviour in model.py from the manual, without importing the 
 Jobs have files of their own: job_actions.py, job_model.py and job_checks.py. So has the loss
 of the machine: backup_actions.py and backup_model.py. turn_actions.py has the deferred uploads
 and the imports, and mistake_actions.py the bans and the mistakes of a back end. Shares and their
-download links are in share_actions.py and share_model.py.
+download links are in share_actions.py and share_model.py. feed_checks.py checks the feed.
 
 Each seed gives one sequence of steps. To try other seeds:
 
