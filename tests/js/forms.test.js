@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FORMS, onDemandSizes } from "#page/sharing/forms.js";
+import { linkNotes } from "#page/sharing/pictures.js";
 
 const BASE = "https://example.com/prefix/photos/1";
 
@@ -43,19 +44,34 @@ test("srcset has only unsigned sizes of the same variant, format and crop", () =
 });
 
 const srcsetAuto = "/photos/1/w160?v=a 160w, /photos/1/w320?v=a 320w, /photos/1/w480?v=b 451w";
-const small = { width: 902, height: 600, picture_version: "p", srcset_auto: srcsetAuto };
+const renditions = [
+  { name: "451-watermarked", height: 300, url: "/photos/1/451-watermarked?v=b" },
+  { name: "320", height: 213, url: "/photos/1/320?v=a" },
+];
+const small = { width: 902, height: 600, picture_version: "p", srcset_auto: srcsetAuto, renditions };
+const summary = ({ url, width, height, source }) => `${url} ${width}x${height} from ${source.name}`;
 
 test("uncropped sizes are those of srcset_auto", () => {
-  assert.deepEqual(onDemandSizes(small).at(-1), { url: "/photos/1/w480?v=b", width: 451, height: 300 });
+  assert.deepEqual(onDemandSizes(small).slice(1).map(summary), [
+    "/photos/1/w320?v=a 320x213 from 320",
+    "/photos/1/w480?v=b 451x300 from 451-watermarked",
+  ]);
   assert.deepEqual(onDemandSizes({ ...small, srcset_auto: null }, "1:1"), []);
 });
 
 test("crops have the picture version, and end with the largest that the photo allows", () => {
-  assert.deepEqual(onDemandSizes(small, "1:1"), [
-    { url: "/photos/1/w160-1x1?v=p", width: 160, height: 160 },
-    { url: "/photos/1/w320-1x1?v=p", width: 300, height: 300 },
+  assert.deepEqual(onDemandSizes(small, "1:1").map(summary), [
+    "/photos/1/w160-1x1?v=p 160x160 from 320",
+    "/photos/1/w320-1x1?v=p 300x300 from 451-watermarked",
   ]);
-  assert.deepEqual(onDemandSizes(small, "16:9").at(-1), { url: "/photos/1/w480-16x9?v=p", width: 451, height: 254 });
+  assert.equal(summary(onDemandSizes(small, "16:9").at(-1)), "/photos/1/w480-16x9?v=p 451x254 from 451-watermarked");
+});
+
+test("the note about the watermark follows the width and the crop", () => {
+  const notes = (ratio) => onDemandSizes(small, ratio).map((size) => linkNotes([[small, size]])[0]);
+  assert.match(notes("")[1], /without a watermark/);
+  assert.match(notes("")[2], /a picture with a watermark\.$/);
+  assert.match(notes("1:1")[1], /the crop may cut off/);
 });
 
 for (const [filename, cell] of [

@@ -62,6 +62,11 @@ test("extreme aspect ratios are clamped, and tiles without a picture are narrow"
   for (const [n, width] of [2.2 * 208, 0.66 * 208, 112, 112].entries()) assertClose(cells[n].width, width);
 });
 
+test("a photo that detection is checking has the tile of its picture", () => {
+  const [{ cells }] = lay(photos(1, () => ({ status: "processing", moderation: { verdict: "pending" } })));
+  assert.equal(cells[0].width, 312);
+});
+
 test("sections split at local midnight and do not overlap", () => {
   const hoursAgo = [0, 11.5, 12.5, 40];
   const sections = lay(photos(4, (n) => ({ created_at: new Date(NOW - hoursAgo[n] * HOUR).toISOString() })));

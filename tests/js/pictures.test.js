@@ -55,8 +55,6 @@ test("notes say of each kind of link what it shows and who can open it", () => {
   assert.match(notes({ name: "640", url: "/a" }), /without a watermark\. Anyone can open/);
   assert.match(notes({ name: "640", url: "/a", reserved: true }), /^The link is not signed, so visitors get[^.]*\.$/);
   assert.match(notes({ name: "640", url: "/a" }, { public: false }), /^The link does not work[^.]*\.$/);
-  const watermarked = { renditions: [{ name: "640", reserved: true }, { name: "640-watermarked" }] };
-  assert.match(notes({ url: "/w320" }, watermarked), /with a watermark/);
 });
 
 test("notes count links only if there are several", () => {

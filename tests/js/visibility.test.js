@@ -24,6 +24,7 @@ for (const [reason, photo] of [
   ["signed", SIGNED],
   ["reserved", RESERVED],
   ["held", { ...SIGNED, moderation: { verdict: "rejected" }, renditions: [] }],
+  ["checking", { ...QUEUED, moderation: { verdict: "pending" } }],
   ["waiting", QUEUED],
   ["empty", { ...QUEUED, status: "failed" }],
 ])

@@ -80,7 +80,7 @@ async def test_uploads_within_the_limits_of_a_key(fleet: Fleet, page: Page) -> N
     await drop(page, [SAMPLES / "galaxies.webp"])
     await expect(uploads).to_contain_text("1 not uploaded")
     await uploads.get_by_role("link").click()
-    refused = "galaxies.webp: the daily limit of uploads and edits is reached"
+    refused = "galaxies.webp: the daily limit of uploads and edits (1) is reached"
     await expect(page.get_by_text(refused)).to_be_visible()
     assert streams == []  # the API would refuse them
 

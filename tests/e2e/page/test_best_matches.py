@@ -53,6 +53,8 @@ async def test_sentence_finds_best_matches_after_exact_ones(
     too_long = "a cup of coffee with a spoon on a red saucer that stands on a wooden table in "
     await page.goto(f"{api.url}/#/photos?q={too_long}one small cafe early each morning before work")
     await expect(matches.get_by_role("link", name="coffee-gps.jpg")).to_be_visible()
+    await fleet.outcome(api, await fleet.upload(api, SAMPLES / "coffee-gps.jpg"))
+    await expect(matches.get_by_role("link", name="coffee-gps.jpg")).to_have_count(2)
 
 
 async def test_only_exact_matches_without_the_search_role(page: Page, seen: Seen) -> None:
@@ -74,3 +76,12 @@ async def test_incomplete_search_says_that_matches_may_be_missing(page: Page) ->
     async with gallery(1) as served:
         await page.goto(f"{served.url}/#/photos?q=zebra")
         await expect(page.get_by_text("some matches may be missing")).to_be_visible()
+
+
+async def test_best_matches_for_a_date_offer_the_photos_taken_on_it(page: Page) -> None:
+    incomplete = {"items": [], "next_cursor": None, "incomplete": True}
+    await intercept(page, lambda url: "about=" in url, lambda route: route.fulfill(json=incomplete))
+    async with gallery(2, changes={0: {"taken_at": "2019-07-14T12:00:00"}}) as served:
+        await page.goto(f"{served.url}/#/photos?q=14+July+2019")
+        await expect(page.get_by_text("Best matches")).to_be_visible()
+        await expect(page.get_by_role("button", name="1 photo taken on that day")).to_be_visible()

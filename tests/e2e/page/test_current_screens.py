@@ -446,3 +446,12 @@ async def test_dock_follows_a_hold_and_spares_the_focus(site: Site, page: Page) 
     await site.open(f"review/{photo_id}")
     await page.get_by_role("button", name="Show the picture").press("Enter")
     await expect(page.locator(".picture")).to_have_css("outline-style", "solid")
+
+
+async def test_tile_gets_the_shape_of_its_released_picture(site: Site, page: Page) -> None:
+    (photo_id,) = await site.upload("held.jpg")
+    await site.operator.decide(photo_id, "reject")
+    await site.search()
+    await expect(page.locator(".gallery li")).to_have_css("width", "112px")
+    await site.operator.decide(photo_id, "undecided")
+    await expect(page.locator(".gallery li")).not_to_have_css("width", "112px")

@@ -144,6 +144,8 @@ async def test_owner_is_changed_and_search_offers_owner_and_batch(page: Page, se
         await page.get_by_label("Owner ID").fill("user-7")
         assert await violations(page) == []
         await page.keyboard.press("Enter")
+        await expect(page.get_by_text("It would become the ID of a new owner.")).to_be_visible()
+        await page.get_by_role("button", name="Transfer").click()
         await expect(page.get_by_role("link", name="user-7")).to_be_visible()
 
         await page.goto(f"{service.url}/#/photos?q=user-7")
@@ -160,3 +162,16 @@ async def test_owner_is_changed_and_search_offers_owner_and_batch(page: Page, se
         await page.get_by_role("group", name="Batch").get_by_role("option").click()
         await expect(page.locator(".tile .caption")).to_have_text(["IMG_0000.jpg"])
         assert seen.complaints == []
+
+
+async def test_new_owner_is_offered_and_found_by_name(page: Page) -> None:
+    async with gallery(1) as service:
+        await service.services.stores.owners.put("ada", {"name": "Ada Lovelace"})
+        await page.goto(f"{service.url}/#/photos/{service.ids[0]}")
+        await page.get_by_role("button", name="Change the owner").click()
+        await page.get_by_label("Owner ID").fill("Ada Lovelace")
+        await expect(page.get_by_role("button", name="Ada Lovelace (ada)")).to_be_visible()
+        await page.keyboard.press("Enter")
+        await page.get_by_role("button", name="Transfer").click()
+        await expect(page.locator(".owner a")).to_have_text("Ada Lovelace ada")
+        assert (await service.world.photos.get(service.ids[0])).owner == "ada"

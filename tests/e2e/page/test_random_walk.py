@@ -2,25 +2,39 @@
 
 A user searches, goes back, selects, acts and signs in again, while a second client changes photos
 and responses are delayed. Once all has settled, tiles, selection and counts equal those of the API.
+The user also types sentences, and each message about a photo must agree with what a visitor gets.
 """
 
 import asyncio
 import re
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from io import BytesIO
+from pathlib import Path
 from random import Random
 from typing import Any
+from urllib.parse import parse_qsl, urlencode
 
 import pytest
+from PIL import Image
 from playwright.async_api import Page, Route, expect
 
 from support.browser import intercept, sign_in
 from support.owners import KEYS, OPERATOR, Caller, http_session
-from support.paths import SAMPLES
+from support.page_service import picture
 from support.servers.processes import Fleet
 from support.waiting import until
 
-CAT = (SAMPLES / "cat-small.jpg").read_bytes()
+PRESETS = """\
+[default]
+gate = "off"
+resize.sizes = [320, 640]
+watermark = { renditions = ["640"], position = "centre" }
+detect.detectors = ["tags"]
+"""
+PLAIN = picture((640, 400))  # it has one colour, so any other is the watermark
+MIN_WATERMARK_CONTRAST = 30
+SENTENCES = ("a plain teal surface", "something green and blue")
 OWNERS = ("ada", "grace")
 SEARCHES = (
     "",
@@ -68,6 +82,7 @@ class Walk:
         self.trash: list[str] = []
         self.searches: list[str] = [""]  # the browser's history since the sign-in
         self.log: list[str] = []
+        self.best_matches = 0  # how many the walk has seen
         self.is_slow = False
         self.delayed: list[asyncio.Event] = []
 
@@ -146,7 +161,7 @@ class Walk:
     async def upload(self) -> None:
         if len(self.ids) + len(self.trash) < MAX_PHOTOS:
             owner, creator = self.random.choice(OWNERS), self.random.choice(CHANGES["creator"])
-            _, photo = await self.operator.upload(CAT, owner=owner, creator=creator)
+            _, photo = await self.operator.upload(PLAIN, owner=owner, creator=creator)
             self.ids.append(photo["id"])
 
     async def delete(self) -> None:
@@ -174,6 +189,71 @@ class Walk:
 
         await until(all_private)
         await self.settle()
+
+    async def type_sentences(self) -> None:
+        """Type sentences, at least one of them twice. The last one gets the API's best matches."""
+        for sentence in self.random.choices(SENTENCES, k=len(SENTENCES) + 1):
+            self.log.append(sentence)
+            await self.page.locator("#search").fill(sentence)
+            await self.page.keyboard.press("Enter")
+            await expect(self.page.locator("#search")).to_be_empty()
+            search = self.page.url.partition("?")[2]
+            if search != self.searches[-1]:
+                self.searches.append(search)
+        terms = parse_qsl(search)
+        assert [value for _, value in terms if value in SENTENCES] == [sentence]
+        others = [(name, value) for name, value in terms if name != "order" and value != sentence]
+        await self.upload()  # the open results must gain it
+        await self.settle()
+        found = await self.user.json(f"/photos?{urlencode([*others, ('about', sentence)])}")
+        await expect(self.page.locator(".matches .tile")).to_have_count(len(found["items"]))
+        self.best_matches += len(found["items"])
+
+    async def check_messages(self) -> None:
+        """Hide or publish a photo and embed it. A visitor gets what the messages say."""
+        self.log.append("check_messages")
+        photos = (await self.user.json("/photos"))["items"]
+        if not photos:
+            return
+        photo = self.random.choice(photos)
+        await self._navigate(f"location.hash = '#/photos/{photo['id']}'")
+        await expect(self.page.locator(".visibility")).to_be_visible()
+        for switch in await self.page.locator(".visibility > button").all():
+            await switch.click()
+            result = "is public" if photo["private"] else "is private"
+            await expect(self.page.locator("#toast")).to_contain_text(result)
+        heading = self.page.locator(".visibility h2")
+        is_public = await self._visit(f"{self.user.url}/photos/{photo['id']}/320") is not None
+        await expect(heading).to_have_text("Public" if is_public else "Private")
+        await self._check_embedding()
+        await self._navigate("history.back()")
+        await self.settle()
+
+    async def _check_embedding(self) -> None:
+        await self.page.get_by_role("button", name="Copy as HTML").click()
+        dialog = self.page.get_by_role("dialog")
+        ratios = await dialog.get_by_role("radio").all()
+        if ratios:
+            await self.random.choice(ratios).check()
+        for index in range(await dialog.locator("option").count()):
+            await dialog.get_by_label("Width on your page").select_option(index=index)
+            url = (await dialog.locator("pre").inner_text()).split('"')[1].replace("&#38;", "&")
+            notes = await dialog.locator(".notes").inner_text()
+            shown = await self._visit(url)
+            assert ("does not work for visitors" in notes) == (shown is None), (url, notes)
+            is_open = shown is not None and "sig=" not in url
+            assert ("for as long as the photo is public" in notes) == is_open, (url, notes)
+            if shown is not None:
+                darkest, lightest = Image.open(BytesIO(shown)).convert("L").getextrema()
+                has_watermark = lightest - darkest > MIN_WATERMARK_CONTRAST
+                assert ("with a watermark" in notes) == has_watermark, (url, notes)
+                assert ("without a watermark" in notes) != has_watermark, (url, notes)
+        await self.page.keyboard.press("Escape")
+
+    async def _visit(self, url: str) -> bytes | None:
+        """Return the picture that a visitor gets at *url*, if there is one."""
+        async with self.operator.http.get(url) as response:
+            return await response.read() if response.ok else None
 
     async def sign_in_again(self) -> None:
         """Let somebody else sign in, in another tab."""
@@ -222,10 +302,16 @@ class Walk:
     [(1, 8), *(pytest.param(seed, 30, marks=pytest.mark.long) for seed in (2, 3, 4))],
 )
 async def test_random_walk_finds_no_stale_screen(
-    fleet: Fleet, light_preset: dict[str, str], page: Page, seed: int, rounds: int
+    fleet: Fleet, tmp_path: Path, page: Page, seed: int, rounds: int
 ) -> None:
-    settings = light_preset | {"PHOTO_API_KEYS": KEYS}
-    api = await fleet.start_api("api,workers,reconcile", environment=settings)
+    (presets := tmp_path / "presets.toml").write_text(PRESETS)
+    settings = {
+        "PHOTO_PRESETS_FILE": str(presets),
+        "PHOTO_API_KEYS": KEYS,
+        "PHOTO_UNDERSTANDING": "search",
+    }
+    api = await fleet.start_api("api,workers,search,reconcile", environment=settings)
+    await fleet.until_connected(api)
     errors: list[str] = []
     page.on("pageerror", lambda error: errors.append(str(error)))
     async with http_session() as http:
@@ -239,8 +325,10 @@ async def test_random_walk_finds_no_stale_screen(
         await walk.settle()
         for number in range(1, rounds + 1):
             await walk.round()
+            await (walk.check_messages() if number % 2 else walk.type_sentences())
             if number % 3 == 0:
                 await walk.hide_all()
             if number % 4 == 0:
                 await walk.sign_in_again()
     assert errors == []
+    assert walk.best_matches > 0

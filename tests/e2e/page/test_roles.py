@@ -7,14 +7,14 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.async_api import Page, expect
+from playwright.async_api import Dialog, Page, expect
 
 from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import key_line
 from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.client import Client
 from photo_pipeline.embedded.servers import EmbeddedServers
-from support.browser import DEADLINE_MS, Seen, drop, intercept, sign_out, violations
+from support.browser import DEADLINE_MS, Seen, drop, intercept, sign_in, sign_out, violations
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.paths import SAMPLES
 from support.pictures import gaussian_noise, save
@@ -29,10 +29,12 @@ watermark = false
 detect.detectors = []
 """
 MODERATOR = "photo_moderator"
+REVIEWER = "photo_reviewer"
 VISITOR = "photo_visitor"
 ALL_KEYS = (
     KEYS,
     key_line("moderator", [Scope.READ, Scope.REVIEW], MODERATOR),
+    key_line("reviewer", [Scope.REVIEW], REVIEWER),
     key_line("visitor", [Scope.READ], VISITOR, KeyLimits(view="visitor")),
 )
 PHONE = {"width": 390, "height": 844}
@@ -99,6 +101,44 @@ async def test_sign_in_explains_a_visitor_key_and_an_expired_token(
     await studio.open(page, "photos", VISITOR)  # a session that has begun elsewhere
     await page.reload()
     await expect(field).to_be_visible()
+
+
+async def test_visitor_key_leaves_the_session(studio: Studio, page: Page) -> None:
+    await studio.open(page, "sign-in")
+    await page.get_by_label("API key").fill(VISITOR)
+    await page.keyboard.press("Enter")
+    await expect(page.get_by_text("This key is for an application")).to_be_visible()
+    session = await page.request.get(f"{studio.api.url}/session")
+    assert (await session.json())["name"] == "operator"
+
+
+@pytest.mark.parametrize(("key", "view"), [(MODERATOR, "photos"), (REVIEWER, "review")])
+async def test_sign_in_leads_to_a_view_that_the_key_may_use(
+    studio: Studio, page: Page, key: str, view: str
+) -> None:
+    await page.goto(f"{studio.api.url}/#/operations")
+    await page.get_by_label("API key").fill(key)
+    await page.keyboard.press("Enter")
+    await expect(page).to_have_url(f"{studio.api.url}/#/{view}")
+
+
+async def test_typed_text_is_not_saved_as_the_next_user(studio: Studio, page: Page) -> None:
+    photo_id = await studio.upload("typed.jpg", 11, owner="typist")
+    await studio.open(page, f"photos/{photo_id}", (await studio.api.token("typist")).secret)
+    await page.locator(".photo-texts .row button").click()
+    await page.get_by_label("Title").press_sequentially("Half a title")
+    prompts: list[str] = []
+
+    async def accept(dialog: Dialog) -> None:
+        prompts.append(dialog.type)
+        await dialog.accept()
+
+    page.on("dialog", accept)
+    async with await page.context.new_page() as tab, page.expect_event("load"):
+        await sign_in(tab, studio.api.url, OPERATOR)
+    await expect(page.get_by_role("button", name="Account: operator")).to_be_visible()
+    assert prompts == []
+    assert (await studio.finished(photo_id))["title"] is None
 
 
 async def test_header_names_the_user_and_signs_out(studio: Studio, page: Page) -> None:

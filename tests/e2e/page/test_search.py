@@ -200,7 +200,7 @@ async def test_enter_uses_the_highlighted_suggestion(page: Page, gallery: Galler
     # A file name that is typed in full, before and after the response of the service.
     for responded in (False, True):
         await page.goto(f"{gallery.url}/#/photos")
-        if not responded:  # Enter waits for the response only half a second
+        if not responded:  # the suggestions wait for a pause in the typing
             await page.clock.pause_at(CLOCK)
         await field.fill("img_2041")
         if responded:
@@ -215,6 +215,42 @@ async def test_enter_uses_the_highlighted_suggestion(page: Page, gallery: Galler
     await field.fill("img_2041")
     await page.keyboard.press("Control+Enter")
     await expect(_chips(page)).to_have_text(["img_2041"])
+
+
+async def test_enter_waits_for_a_slow_response(page: Page, gallery: Gallery) -> None:
+    asked, released = asyncio.Event(), asyncio.Event()
+
+    async def respond_late(route: Route) -> None:
+        asked.set()
+        await released.wait()
+        await route.continue_()
+
+    await intercept(page, "**/photos?q=img_2041&limit=3&*", respond_late)
+    await _open(page, gallery)
+    await page.clock.pause_at(CLOCK)
+    await _field(page).fill("img_2041")
+    await page.keyboard.press("Enter")
+    await asked.wait()
+    await page.clock.run_for(5000)
+    await page.clock.resume()
+    released.set()
+    await expect(page.get_by_role("heading", name="IMG_2041.jpg")).to_be_visible()
+
+
+async def test_date_without_photos_means_its_day(page: Page, gallery: Gallery) -> None:
+    await _open(page, gallery)
+    async with page.expect_response("**/days?by=*"):
+        await _field(page).fill("14 July 2019")
+    await page.keyboard.press("Enter")
+    await expect(page).to_have_url(f"{gallery.url}/#/photos?from=2019-07-14&to=2019-07-14")
+
+
+async def test_sentence_replaces_one_without_exact_matches(page: Page, gallery: Gallery) -> None:
+    await _open(page, gallery, "#/photos?q=harbour")
+    for typed in ("something warm to drink", "a boat at night", "A boat at night"):
+        await _field(page).fill(typed)
+        await page.keyboard.press("Enter")
+        await expect(_chips(page)).to_have_text(["harbour", typed])
 
 
 async def test_each_term_narrows_and_backspace_removes_it(page: Page, gallery: Gallery) -> None:

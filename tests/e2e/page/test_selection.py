@@ -408,3 +408,17 @@ async def test_deletion_spares_a_photo_that_gets_an_excluded_word(page: Page) ->
         async with page.expect_request("**/jobs") as job:
             await page.get_by_role("button", name="Delete").click()
         assert (await job.value).post_data_json["photos"] == {"ids": [service.ids[2]]}
+
+
+async def test_double_click_on_save_selects_no_photo_behind_the_dialog(page: Page) -> None:
+    async with gallery(40) as service:
+        await page.goto(service.url)
+        await page.locator(".tile").first.focus()
+        await page.keyboard.press("x")
+        select_all = await page.get_by_role("button", name="Select all 40").bounding_box()
+        assert select_all["height"] < 40  # its words stay on one line
+        await page.keyboard.press("k")
+        await page.get_by_label("Creator").fill("Ana")
+        await page.get_by_role("button", name="Save").dblclick()
+        await expect(page.locator("#toast")).to_contain_text("1 photo updated.")
+        await expect(page.locator("li.selected")).to_have_count(1)

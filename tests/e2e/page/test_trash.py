@@ -139,7 +139,7 @@ async def test_owner_restores_only_own_deletions(
     await page.get_by_role("button", name="Restore 1 photo").click()
     await page.get_by_role("dialog").get_by_role("button", name="Restore").click()
     await expect(page.locator("#toast")).to_have_text(
-        "1 photo could not be restored: the photo or storage quota is used up."
+        "1 photo could not be restored: it would exceed the quota of 0 photos."
     )
     assert [text for text in _unexpected(seen) if "status of 403" not in text] == []
 

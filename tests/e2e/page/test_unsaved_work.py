@@ -358,3 +358,53 @@ async def test_failed_sign_out_says_so(site: Site, page: Page) -> None:
     await page.context.set_offline(True)
     await sign_out(page)
     await expect(page.locator("#toast")).to_contain_text("You are still signed in")
+
+
+async def test_ended_sign_in_is_explained_and_keeps_a_typed_text(site: Site, page: Page) -> None:
+    await site.edit_texts()
+    await page.get_by_label("Title").fill("Typed too slowly")
+    await page.context.clear_cookies()
+    await page.keyboard.press("Enter")
+    await expect(page.get_by_role("heading", name="Your sign-in has ended")).to_be_visible()
+    await page.get_by_label("API key").fill(OPERATOR)
+    await page.keyboard.press("Enter")
+
+    async def is_saved() -> bool:
+        return bool((await site.status()).title == "Typed too slowly")
+
+    await until(is_saved)
+
+
+@pytest.mark.parametrize("view", ["review", "photos"])
+async def test_statement_survives_an_ended_sign_in(site: Site, page: Page, view: str) -> None:
+    await site.client.report(site.id)
+    await site.open(view + "/{}")
+    if view == "review":
+        await site.button("Show the picture").click()
+        await expect(site.button("Reject")).to_have_attribute("aria-disabled", "false")
+    await site.button("Reject").click()
+    await page.get_by_label("Statement for the owner").fill(STATEMENT)
+    await expect(page.locator(".reasons .found")).not_to_contain_text("Counting")
+    await page.context.clear_cookies()
+    await site.button("Nudity").click()
+
+    await expect(page.get_by_role("heading", name="Your sign-in has ended")).to_be_visible()
+    await page.get_by_label("API key").fill(OPERATOR)
+    await site.button("Continue").click()
+    await site.button("Nudity").click()
+    await expect(page.locator("#toast")).to_contain_text("rejected.")
+    assert (await site.status()).moderation.statement == STATEMENT
+
+
+async def test_undo_that_fails_offline_can_be_repeated(site: Site, page: Page) -> None:
+    await site.open("photos/{}")
+    await site.button("Delete").click()
+    await expect(site.button("Undo")).to_be_visible()
+    await page.context.set_offline(True)
+    await site.button("Undo").click()
+    toast = page.locator("#toast")
+    await expect(toast).to_contain_text("in the trash")
+
+    await page.context.set_offline(False)
+    await toast.get_by_role("button", name="Try again").click()
+    await expect(toast).to_have_text("1 photo restored.")

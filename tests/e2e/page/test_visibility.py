@@ -234,6 +234,9 @@ async def test_owner_publishes_only_what_the_owner_has_hidden(
         _, hidden = await ada.upload(CAT.read_bytes(), filename="hidden.jpg")
         await operator.json(f"/photos/{hidden['id']}", "PATCH", json={"private": True})
         await sign_in(ada)
+        await page.get_by_role("link", name="draft.jpg").click()
+        await expect(page.get_by_role("button", name="Publish")).to_be_visible()
+        await page.go_back()
         await _expect_loaded(page.locator(".tile img").first)
         await page.locator(".tile").first.focus()
         await page.keyboard.press("Control+a")
@@ -244,6 +247,10 @@ async def test_owner_publishes_only_what_the_owner_has_hidden(
         await expect(page.locator("#toast")).to_contain_text("1 photo is public. 1 photo could not")
         await expect(page.locator(".selected")).to_contain_text("hidden.jpg")
         await expect(page.locator(".reason")).to_contain_text("only an administrator")
+
+        await page.get_by_role("link", name="hidden.jpg").press("Enter")
+        await expect(page.locator(".visibility")).to_contain_text("An administrator has hidden it")
+        await expect(page.locator(".visibility button")).to_have_count(0)
 
         await sign_in(await operator.token("ada", private=False))
         await page.goto(f"{api.url}/#/photos/{hidden['id']}")

@@ -30,7 +30,7 @@ from photo_pipeline.domain.views.reports import (
     ReportDocument,
     report_documents,
 )
-from photo_pipeline.runtime.omitted_fields import is_none
+from photo_pipeline.runtime.omitted_fields import is_empty, is_none
 from photo_pipeline.runtime.urls.public_url import PublicUrl
 
 MAX_COUNTED: Final = 1000
@@ -83,6 +83,7 @@ class DecisionDocument(BaseModel):
     statement: str | None = Field(
         default=None, description="The moderator's statement for the owner."
     )
+    is_undo: bool = Field(default=False, exclude_if=is_empty, description=document.IS_UNDO_MEANS)
 
     @classmethod
     def of_entry(cls, entry: TimelineEntry) -> Self:
@@ -93,6 +94,7 @@ class DecisionDocument(BaseModel):
             at=entry.at,
             reason=entry.reason,
             statement=entry.statement,
+            is_undo=entry.is_undo,
         )
 
 

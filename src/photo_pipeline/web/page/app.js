@@ -5,6 +5,7 @@ import { rememberFocus } from "./parts/focus.js";
 import { showFrame, showTrashLink } from "./parts/frame.js";
 import { handleKeys } from "./parts/keys.js";
 import { h, render } from "./parts/preact.js";
+import { ignoreStrayClicks } from "./parts/press.js";
 import { sendingEach } from "./parts/send-each.js";
 import { t } from "./parts/text.js";
 import { setAlarms, useTitle } from "./parts/title.js";
@@ -16,6 +17,7 @@ import { alarmCount, counts, followCounts, onCounts } from "./service/counts.js"
 import { loadStoredDeletions } from "./service/deletion.js";
 import { listOf } from "./service/lists.js";
 import { readPresets } from "./service/presets.js";
+import { onLeaving } from "./service/restart.js";
 import {
   checkUser,
   followUser,
@@ -39,7 +41,7 @@ import { OperationsView } from "./views/operations/operations.js";
 import { lastViewedId, PhotoView } from "./views/photo/photo.js";
 import { ReviewView } from "./views/review/review.js";
 import { sendingVerdicts } from "./views/review/verdicts.js";
-import { routeAfterSignIn, SignInView } from "./views/sign-in.js";
+import { askForKey, routeAfterSignIn, SignInView } from "./views/sign-in.js";
 import { TrashView } from "./views/trash/trash.js";
 import { UploadsView } from "./views/upload/uploads.js";
 
@@ -160,6 +162,7 @@ async function start() {
   });
   showUploadButton();
   handleKeys();
+  ignoreStrayClicks();
   guardUnsavedWork();
   document.getElementById("upload").addEventListener("click", () => choose());
   more.addEventListener("click", () => openMenu(more));
@@ -167,13 +170,10 @@ async function start() {
     event.preventDefault();
     content.focus();
   });
-  addEventListener("beforeunload", (event) => {
+  onLeaving((event) => {
     if (sending() || sendingVerdicts() || sendingEach()) event.preventDefault();
   });
-  onKeyNeeded(() => {
-    // Several requests may be refused before the view changes.
-    if (!location.hash.startsWith("#/sign-in")) location.hash = `#/sign-in?to=${encodeURIComponent(location.hash)}`;
-  });
+  onKeyNeeded(askForKey);
   history.scrollRestoration = "manual";
   addEventListener("hashchange", route);
   acceptDrops();

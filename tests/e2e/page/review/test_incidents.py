@@ -12,7 +12,7 @@ from playwright.async_api import Locator, Page, expect
 
 from photo_pipeline.client import Client
 from photo_pipeline.embedded.servers import EmbeddedServers
-from support.browser import Seen, expect_stream, violations
+from support.browser import Seen, expect_stream, intercept, violations
 from support.owners import KEYS, OPERATOR, Caller, http_session
 from support.pictures import save
 from support.servers.processes import Fleet, new_space
@@ -319,7 +319,7 @@ async def test_undo_in_the_photo_view_leaves_an_appeal_open(desk: Desk, page: Pa
     await expect(desk.toast).to_contain_text("1 photo rejected.")
     await desk.report(photo_id, kind="appeal")
     await desk.button("Undo").click()
-    await expect(desk.toast).to_contain_text("1 photo is published again.")
+    await expect(desk.toast).to_contain_text("1 photo is public.")
     assert (await desk.status(photo_id))["report_count"] == 1
 
 
@@ -443,11 +443,13 @@ async def test_buttons_of_the_rejection_form_are_in_view(desk: Desk, page: Page,
 
 
 async def test_options_of_a_rejection_are_in_view_on_a_phone(desk: Desk, page: Page) -> None:
-    photo_id = await desk.upload("phone.jpg")
-    await desk.report(photo_id, reason="A long story. " * 30)
+    for name in ("dismissed.jpg", "phone.jpg"):
+        await desk.report(await desk.upload(name), reason="A long story. " * 30)
     await page.set_viewport_size({"width": 390, "height": 800})
-    await desk.open(f"review/{photo_id}")
+    await desk.open("review")
     await desk.button("Show the picture").click()
+    await desk.look_at("dismissed.jpg")
+    await desk.button("Dismiss report").click()  # its toast stays long
     await desk.look_at("phone.jpg")
     await desk.button("Reject").click()
     await expect(page.get_by_text("None found")).to_be_visible()
@@ -640,7 +642,7 @@ async def test_decisions_are_searched_revealed_and_preserved(
     await expect(rows).not_to_contain_text(PRESERVED)
     assert "preserve_until" not in await desk.status(kept)
     await desk.button("Undo the decision on kept.jpg").click()
-    await expect(rows).to_contain_text("Undone; still in the trash")
+    await expect(rows).to_contain_text("The photo stays in the trash.")
     assert seen.complaints == []
 
 
@@ -698,3 +700,25 @@ async def test_undo_of_a_decision_on_an_appeal_keeps_the_rejection(
     photo = await desk.status(photo_id)
     assert (photo["public"], photo["report_count"]) == (False, 1)
     assert photo["moderation"]["statement"] == STATEMENT
+
+
+async def test_report_on_a_photo_without_a_picture_is_dismissed(desk: Desk, page: Page) -> None:
+    photo_id = await desk.upload("damaged.jpg", new_picture("damaged")[:2000])
+    await desk.report(photo_id)
+    await intercept(page, "**/review/*/original?*", lambda route: route.abort())
+    await desk.open(f"review/{photo_id}")
+    await expect(page.get_by_text("The picture cannot be shown.")).to_be_visible()
+    await expect(desk.button("Dismiss report")).to_have_attribute("aria-disabled", "false")
+    await desk.button("Dismiss report").click()
+    await desk.until_queue_is_empty()
+
+
+async def test_form_for_a_rejection_leaves_the_picture_in_view(desk: Desk, page: Page) -> None:
+    photo_id = await desk.upload("in-view.jpg")
+    await desk.report(photo_id, reason="A long story. " * 30)
+    await desk.open(f"review/{photo_id}")
+    await desk.button("Show the picture").click()
+    await desk.look_at("in-view.jpg")
+    await desk.button("Reject").click()
+    await expect(desk.button("Nudity")).to_be_focused()
+    assert await page.evaluate("document.documentElement.scrollHeight - innerHeight") == 0

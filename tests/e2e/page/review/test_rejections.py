@@ -90,7 +90,7 @@ async def test_photo_is_rejected_and_later_approved_again(site: Site, page: Page
 
     await page.reload()
     await page.get_by_role("button", name="Undo rejection").click()
-    await site.says("1 photo is published again.")
+    await site.says("1 photo is public.")
     assert (await site.states(photo), len(site.world.blocklist.pictures)) == (["approved"], 0)
 
 
@@ -159,7 +159,7 @@ async def test_all_matches_are_rejected_up_to_a_limit(site: Site, page: Page) ->
     assert await site.states(*own, other) == [*["rejected"] * 3, "served"]
 
     await page.get_by_role("button", name="Undo").click()  # they are copies of one file
-    await site.says("3 photos are published again.")
+    await site.says("3 photos are public.")
     assert not site.world.blocklist.pictures
 
 
@@ -183,7 +183,7 @@ async def test_undo_in_the_log_needs_only_the_scope_review(site: Site, page: Pag
     await intercept(page, "**/status/*", lambda route: route.fulfill(status=403))
     await site.open("review/decisions", "review")
     await page.get_by_role("button", name="Undo the decision on a.jpg").click()
-    await expect(page.locator(".log li")).to_contain_text("Back in review")
+    await expect(page.locator(".log li")).to_contain_text("back in review")
     assert await site.states(photo) == ["review"]
 
 
@@ -205,7 +205,7 @@ async def test_review_shows_the_owner_and_earlier_rejections(
     await page.get_by_role("link", name="Show all rejections").click()
     await expect(page.locator(".log b")).to_have_text(["old.jpg"])
     await page.get_by_role("button", name="Undo the decision on old.jpg").click()
-    await expect(page.locator(".log li")).to_contain_text("Published again")
+    await expect(page.locator(".log li")).to_contain_text("1 photo is public.")
     assert await site.states(old) == ["approved"]
     assert seen.complaints == []
 

@@ -228,7 +228,7 @@ async def test_decisions_can_be_undone_after_a_reload(
     await page.get_by_role("button", name="Show photo-0.jpg").click()
     await expect(page.get_by_alt_text("photo-0.jpg")).to_be_visible()
     await page.get_by_role("button", name="Undo the decision on photo-3.jpg").click()
-    await expect(rows.filter(has_text="photo-3.jpg")).to_contain_text("Back in review")
+    await expect(rows.filter(has_text="photo-3.jpg")).to_contain_text("back in review")
     await _decided(held, 4)
     assert held.verdicts[-1] == ("photo-3", "undecided")
     await page.get_by_role("link", name="Rejected").click()

@@ -215,3 +215,16 @@ async def test_reconnect_leaves_nothing_stale_or_duplicated(
     await expect(page.get_by_text("Reconnecting")).to_be_hidden()
     assert await _names(fleet, shared_api) == sorted(file.name for file in FIVE)
     await cable.cut()
+
+
+async def test_batch_keeps_its_order_and_tab_reaches_its_link_first(
+    shared_api: RoleProcess, page: Page
+) -> None:
+    await page.goto(shared_api.url)
+    await intercept(page, "**/upload/", lambda _: None)
+    await _choose(page, FIVE)
+    # The API lists the latest upload first.
+    await expect(page.locator(".tile .name")).to_have_text([file.name for file in reversed(FIVE)])
+    await page.locator("#more").focus()
+    await page.keyboard.press("Tab")
+    await expect(page.locator(".dock a")).to_be_focused()

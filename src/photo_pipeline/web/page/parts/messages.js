@@ -1,7 +1,7 @@
 // Messages for the API's error codes, stage names, actors and receipts.
 
 import { t, textAt } from "./text.js";
-import { listed } from "./ui.js";
+import { listed, size } from "./ui.js";
 
 /** Failures whose cause is the uploaded file, as in domain/messages/dead_letters/attention.py. */
 export const DAMAGED_UPLOAD_CODES = ["unreadable_image", "too_many_pixels"];
@@ -11,6 +11,25 @@ export const failure = (code) => ({
   ...(textAt(`words.failures.${code}`) ?? textAt("words.failures.other")),
   again: !DAMAGED_UPLOAD_CODES.includes(code),
 });
+
+/** The API's details of a refusal name the limit and its value. */
+const QUOTA = /(max_photos|max_bytes) (?:is|of) (\d+)/;
+const FULL_TRASH = "empty the trash first";
+const DAILY_LIMIT = /limit of (\d+)/;
+
+/** The translation of an API error code, else the English *detail*. */
+export function reason(code, detail) {
+  const quota = code === "quota_exceeded" && detail?.match(QUOTA);
+  if (quota) return quotaReason(quota[1], Number(quota[2]), detail.startsWith(FULL_TRASH));
+  const daily = code === "daily_limit" && detail?.match(DAILY_LIMIT);
+  if (daily) return t("words.limits.daily", { n: Number(daily[1]) });
+  return textAt(`words.reasons.${code}`) ?? detail ?? t("words.reasons.other");
+}
+
+function quotaReason(name, value, isTrashFull) {
+  const quota = name === "max_photos" ? t("common.photos", { n: value }) : size(value);
+  return t(isTrashFull ? "words.limits.trash" : "words.limits.quota", { quota });
+}
 
 export const tooLarge = (limit) =>
   t("words.tooLarge", { limit: limit % 2 ** 20 ? `${limit} bytes` : `${limit / 2 ** 20} MiB` });
@@ -59,4 +78,23 @@ export function receipt(photo) {
     text: found ? t("words.stillPrivate", { found, n: receipts.length }) : clean,
     credit: credit && t("words.credit", { name: credit }),
   };
+}
+
+/**
+ * Whether the latest edit of *photo* has sent it to a moderator, which gives the verdict the time of that edit.
+ * @param {Api.StatusDocument} photo
+ */
+export function isHeldByEdit({ moderation, timeline }) {
+  const edit = timeline.findLast(({ type }) => type === "photo.edited");
+  return moderation?.verdict === "review" && moderation.at === edit?.at;
+}
+
+/**
+ * The note at a field that was saved. Owners do not learn what the check has found.
+ * @param {Api.StatusDocument} photo The response.
+ */
+export function savedText(photo) {
+  if (!isHeldByEdit(photo)) return t("photo.saved");
+  const flags = (photo.moderation.flags ?? []).filter(({ kind, checked }) => kind === "text" && checked);
+  return [t("photo.savedAndHeld"), ...flags.map(({ name }) => t(`review.why.text.${name}`))].join(" ");
 }

@@ -7,7 +7,7 @@ import { readTrash, restorePhoto } from "../service/trash.js";
 import { confirmUndo, openConfirmation } from "./confirmation.js";
 import { keptText } from "./job-notes.js";
 import { followWithProgress } from "./progress-toast.js";
-import { sendEach } from "./send-each.js";
+import { retryAction, sendEach } from "./send-each.js";
 import { t } from "./text.js";
 import { toast } from "./ui.js";
 
@@ -16,7 +16,9 @@ export async function restoreEach(ids) {
   const { done, errors } = await sendEach(ids, t("trash.progress"), restorePhoto);
   const [error] = errors.values();
   const reason = error?.code === "photo_deleted" ? t("trash.notInTrash") : error?.message;
-  showResult(done.length, errors.size, reason);
+  const retry = retryAction(errors, restoreEach);
+  const result = resultText(done.length, errors.size, reason);
+  toast(retry ? `${result} ${t("trash.stillThere")}` : result, retry);
 }
 
 /** Restore the photos in the trash that match *terms*: by a job if the user may start one. */
@@ -28,7 +30,7 @@ export async function restoreAll(terms) {
     }
     const begun = await beginJob("restore", terms);
     const job = await followWithProgress(begun, t("trash.progress"));
-    showResult(job.done, job.failed, job.last_error, job.left, keptText(job));
+    toast(resultText(job.done, job.failed, job.last_error, job.left, keptText(job)));
   } catch (error) {
     toast(t("trash.refused", { reason: error.message }));
   }
@@ -58,12 +60,12 @@ export async function undoDeletionJob(id) {
   else confirmRestore(n, terms, undo);
 }
 
-function showResult(done, failed, reason, left = 0, kept = "") {
+function resultText(done, failed, reason, left = 0, kept = "") {
   const sentences = [
     (done > 0 || !(failed || kept)) && t("trash.restored", { n: done }),
     kept,
     failed > 0 && t("trash.failed", { n: failed, reason }),
     left > 0 && t("trash.left", { n: left }),
   ];
-  toast(sentences.filter(Boolean).join(" "));
+  return sentences.filter(Boolean).join(" ");
 }

@@ -1,8 +1,10 @@
 // Send one request for each of many photos, and show the progress.
 
 import { ProgressToast } from "./progress-toast.js";
+import { t } from "./text.js";
 
 const REQUESTS_AT_ONCE = 4;
+const RETRY_MS = 60_000; // for the connection to come back
 
 let running = 0;
 
@@ -35,4 +37,10 @@ export async function sendEach(photos, label, send) {
   running -= 1;
   progress?.remove();
   return { done, errors, skipped };
+}
+
+/** The action of a toast that calls *retry* with the photos whose *errors* are temporary; null without any. */
+export function retryAction(errors, retry) {
+  const photos = [...errors.keys()].filter((photo) => errors.get(photo).isTemporary);
+  return photos.length ? { text: t("common.tryAgain"), run: () => retry(photos), ms: RETRY_MS } : null;
 }

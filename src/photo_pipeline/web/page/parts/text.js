@@ -55,13 +55,6 @@ export function parts(path, values = {}) {
 /** A text as a string. */
 export const t = (path, values) => parts(path, values).join("");
 
-/** The translation of an API error code, else the English *detail*. */
-export const reason = (code, detail) => textAt(`words.reasons.${code}`) ?? detail ?? t("words.reasons.other");
-
-/** Like `reason`, for a refused upload. Only an upload can fail because its owner's trash is full. */
-export const uploadReason = (code, detail) =>
-  code === "quota_exceeded" ? t("words.reasons.noRoomForUpload") : reason(code, detail);
-
 /** The label of a keyboard key. */
 export const keyName = (key) => textAt(`frame.keyNames.${key}`) ?? key;
 

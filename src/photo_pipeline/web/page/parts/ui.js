@@ -26,6 +26,10 @@ export const emptyView = (iconName, title, text, action, details = null) =>
     details,
   );
 
+/** What a view shows until its first response. */
+export const loadingView = () =>
+  h("div", { key: "loading", class: "empty", role: "status" }, icon("wait"), h("p", {}, t("common.loading")));
+
 /** Join those class names that are not false. */
 export const classes = (...names) => names.filter(Boolean).join(" ");
 

@@ -35,6 +35,7 @@ export function showDeletions() {
     if (name === "restore") restoreEach(details[0]);
     if (name === "restoreJob") restoreAll({ deleted_by_job: details[0] });
     if (name === "refused") toast(t("gallery.notDeleted", { reason: details[0].message }));
+    if (name === "notUndone") toast(t("trash.refused", { reason: details[0].message }));
     if (name === "failed") toast(t("gallery.stillThere", { n: details[0].length, reason: details[1] ?? "" }).trim());
     draw(container);
   });

@@ -3,6 +3,8 @@
 // Text that the user has typed into a form is unsaved work. A form marks any other work with `data-unsaved`. Outside
 // of dialogs, only the forms within `data-keeps-work` count, so that a search box does not.
 
+import { reportKeyNeeded } from "../service/api.js";
+import { onLeaving } from "../service/restart.js";
 import { openConfirmation } from "./confirmation.js";
 import { t } from "./text.js";
 
@@ -34,7 +36,8 @@ export function confirmDiscard(scope, discard) {
 }
 
 /**
- * Close *dialog*, and call *send*. If the connection fails, the dialog returns with what the user has typed.
+ * Close *dialog*, and call *send*. If the connection fails or the sign-in has ended, the dialog returns with what the
+ * user has typed.
  * @param {HTMLDialogElement} dialog
  * @param {() => Promise<Iterable<import("../service/api.js").ApiError>>} send Resolves to the errors of its requests.
  */
@@ -44,8 +47,9 @@ export async function submitDialog(dialog, send) {
   const errors = [...(await send())];
   if (!dialog.hasAttribute("data-sending")) return;
   dialog.removeAttribute("data-sending");
-  if (errors.some(({ isRefusal }) => isRefusal === false)) dialog.showModal();
+  if (errors.some(({ isTemporary }) => isTemporary)) dialog.showModal();
   else dialog.dispatchEvent(new Event("close"));
+  if (errors.some(({ status }) => status === 401)) reportKeyNeeded(); // its form must lie above the dialog
 }
 
 /** @param {HTMLDialogElement} dialog */
@@ -109,7 +113,7 @@ export function guardUnsavedWork() {
   });
   document.addEventListener("click", onClick);
   addEventListener("hashchange", onNavigation);
-  addEventListener("beforeunload", (event) => {
+  onLeaving((event) => {
     if (hasUnsavedWork(document)) event.preventDefault();
   });
 }

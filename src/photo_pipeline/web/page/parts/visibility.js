@@ -104,16 +104,21 @@ async function sendRequests(chosen, isPrivate, seen) {
     return document;
   }
   const { done, errors, skipped } = await sendEach(await readChosen(chosen), t("gallery.credit.progress"), send);
-  const reasons = isPrivate ? [] : done.map(whyNotPublic).filter(Boolean);
-  const n = done.length - reasons.length;
-  const results = [...Map.groupBy(reasons, (reason) => reason)].map(([reason, { length }]) =>
-    t("visibility.stillHidden", { n: length, reason: t(`visibility.reasons.${reason}`) }),
-  );
-  if (n) results.unshift(isPrivate ? t("visibility.hidden", { n }) : t("visibility.published", { n }));
+  const results = isPrivate ? [done.length > 0 && t("visibility.hidden", { n: done.length })] : visibilityTexts(done);
   if (isPrivate && done.some(mayBeCached)) results.push(t("visibility.cached"));
   const [error] = errors.values();
   showResult(results, errors.size, error?.message, skipped.length);
   return skipped.length ? null : errors;
+}
+
+/** Say how many of the photos with these status *documents* are public, and why the others are not. */
+export function visibilityTexts(documents) {
+  const reasons = documents.map(whyNotPublic).filter(Boolean);
+  const n = documents.length - reasons.length;
+  const hidden = [...Map.groupBy(reasons, (reason) => reason)].map(([reason, { length }]) =>
+    t("visibility.stillHidden", { n: length, reason: t(`visibility.reasons.${reason}`) }),
+  );
+  return n ? [t("visibility.published", { n }), ...hidden] : hidden;
 }
 
 function showResult(results, failed, reason, skipped) {

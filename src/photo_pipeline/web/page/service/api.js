@@ -1,6 +1,7 @@
 // Requests to the API. Every URL is relative to the page, which a proxy may serve below a prefix.
 
-import { reason } from "../parts/text.js";
+import { reason } from "../parts/messages.js";
+import { isRestarting } from "./restart.js";
 import { watchProgress } from "./stalls.js";
 
 /** The URL at which this browser reaches an API path, such as `/photos/…`, or a public URL. */
@@ -33,6 +34,11 @@ export class ApiError extends Error {
   /** Whether the API has refused the request. After any other failure, the request may have taken effect. */
   get isRefusal() {
     return this.status >= 400 && this.status < 500;
+  }
+
+  /** Whether the same request may succeed once the service is back, or the user has signed in again. */
+  get isTemporary() {
+    return !this.isRefusal || this.status === 401;
   }
 }
 
@@ -75,17 +81,24 @@ export function parseJson(text) {
 /**
  * Return the JSON of a successful response, else throw ApiError.
  * @param {string} path
- * @param {{method?: string, body?: object, quiet?: boolean, revision?: number, type?: string, waitMs?: number}} options
- *   With `quiet`, a 401 does not open the sign-in view. `revision` is sent as If-Match, `type` as Content-Type.
- *   `waitMs` replaces the limit for a stall, if the API itself may take longer.
+ * @param {object} options
+ * @param {string} [options.method]
+ * @param {object} [options.body]
+ * @param {string} [options.type] The Content-Type of the body.
+ * @param {number} [options.revision] It is sent as If-Match.
+ * @param {string} [options.key] A key or token that takes precedence over the session.
+ * @param {boolean} [options.quiet] Whether a 401 leaves the sign-in form closed.
+ * @param {number} [options.waitMs] It replaces the limit for a stall, if the API itself may take longer.
  */
 export async function fetchJson(
   path,
-  { method = "GET", body, quiet = false, revision, type = "application/json", waitMs } = {},
+  { method = "GET", body, type = "application/json", revision, key, quiet = false, waitMs } = {},
 ) {
+  if (isRestarting()) throw new ApiError(401, { code: "not_authenticated" });
   /** @type {Record<string, string>} */
   const headers = body ? { "Content-Type": type } : {};
   if (revision) headers["If-Match"] = `"${revision}"`;
+  if (key) headers["X-API-Key"] = encodeURI(key); // a header cannot have every character that a user types
   const request = { method, headers, body: body && JSON.stringify(body) };
   const { response, text } = await fetchText(apiUrl(path), request, waitMs);
   const content = parseJson(text) ?? {};

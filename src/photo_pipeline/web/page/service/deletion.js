@@ -8,6 +8,7 @@ import { asTerms, readChosen } from "./chosen.js";
 import { now } from "./clock.js";
 import { beginJob, followJob, stopJob } from "./jobs.js";
 import { forget, hide, listen, refresh, reveal, stillHidden } from "./photos.js";
+import { onLeaving } from "./restart.js";
 import { may, trashMs } from "./session.js";
 
 export const UNDO_WINDOW_S = 30;
@@ -25,8 +26,8 @@ let trashed = null;
 
 const listeners = new Set();
 /**
- * Call *listener* with a name and details: `changed`, `done` (n), `refused` (error), `failed` (photos, reason), or
- * `restore` (ids) and `restoreJob` (its id), which ask for photos to be taken out of the trash.
+ * Call *listener* with a name and details: `changed`, `done` (n), `refused` and `notUndone` (error), `failed` (photos,
+ * reason), or `restore` (ids) and `restoreJob` (its id), which ask for photos to be taken out of the trash.
  */
 export function onDeletion(listener) {
   listeners.add(listener);
@@ -87,7 +88,6 @@ function usesJob(chosen) {
 
 async function deleteEach(chosen) {
   const ids = (await readChosen(chosen)).map(({ id }) => id);
-  const warn = (event) => event.preventDefault(); // closing the tab would stop the deletion
   const queue = ids.values();
   const failed = [];
   const restorable = [];
@@ -106,9 +106,9 @@ async function deleteEach(chosen) {
   trashed = null; // Undo must not restore the deletion before this one
   emit("changed");
   hide(ids); // until the stream reports the deletion: an earlier event may still be on its way
-  addEventListener("beforeunload", warn);
+  const stopWarning = onLeaving((event) => event.preventDefault()); // closing the tab would stop the deletion
   await Promise.all(Array.from({ length: DELETIONS_AT_ONCE }, work));
-  removeEventListener("beforeunload", warn);
+  stopWarning();
   const back = reveal(failed);
   if (restorable.length) trashed = { ids: restorable, n: restorable.length, until: now() + UNDO_WINDOW_S * 1000 };
   if (back.length) emit("failed", back, reason);
@@ -156,7 +156,7 @@ async function undo(deletion) {
     deletion.undone = false;
     hide(deletion.ids);
     emit("changed");
-    emit("refused", error);
+    emit("notUndone", error);
   }
   store();
   return true;

@@ -3,6 +3,7 @@
 import { ApiError, fetchJson } from "./api.js";
 import { areRivals, fieldChange, fieldText, isSameText } from "./fields.js";
 import { merge, refresh } from "./photos.js";
+import { onLeaving } from "./restart.js";
 import { onStream } from "./stream.js";
 
 /**
@@ -116,7 +117,7 @@ export async function saveDraft(id, name) {
 const save = (some) => some.forEach(({ id, name }) => saveDraft(id, name).catch(() => {}));
 
 onStream("connected", () => save([...drafts.values()].filter(({ failed }) => failed)));
-addEventListener("beforeunload", (event) => {
+onLeaving((event) => {
   if (!drafts.size) return;
   event.preventDefault(); // the browser asks for confirmation
   save([...drafts.values()]);

@@ -46,6 +46,9 @@ export const inProgress = (photo) => photo.status === "queued" || photo.status =
 /** Whether a photo is withheld: it waits for detection or for a moderator, or was rejected. */
 export const held = (photo) => Boolean(photo.moderation) && !["passed", "approved"].includes(photo.moderation.verdict);
 export const isRejected = (photo) => photo.moderation?.verdict === "rejected";
+export const awaitsModerator = (photo) => ["review", "blocked"].includes(photo.moderation?.verdict);
+/** Whether only the gate withholds a photo, until detection has looked at it. */
+export const awaitsDetection = (photo) => photo.moderation?.verdict === "pending" && photo.status !== "failed";
 
 export const isUncropped = (one, photo) => Math.abs(one.width / one.height - photo.width / photo.height) < 0.02;
 

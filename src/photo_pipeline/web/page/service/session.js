@@ -1,6 +1,7 @@
 // The current user and their scopes. Without API keys, everybody has all scopes.
 
 import { apiUrl, fetchJson, reportKeyNeeded } from "./api.js";
+import { restart } from "./restart.js";
 
 const RETRY_DELAYS_MS = [200, 1000, 3000];
 const USER_CHANNEL = "photo-pipeline user";
@@ -63,12 +64,9 @@ export async function isOutdated() {
 
 /** Exchange an API key or a token for an HttpOnly cookie. Return false for a visitor's key, which gets none. */
 export async function signIn(key) {
-  const user = await fetchJson("/session", { method: "POST", body: { key }, quiet: true });
-  if (isVisitor(user)) {
-    await fetchJson("/session", { method: "DELETE" });
-    return false;
-  }
-  take(user);
+  // Ask first, because a new session ends the current one.
+  if (isVisitor(await fetchJson("/session", { key, quiet: true }))) return false;
+  take(await fetchJson("/session", { method: "POST", body: { key }, quiet: true }));
   announce(session);
   return true;
 }
@@ -79,7 +77,7 @@ export async function signOut() {
   restart();
 }
 
-/* All tabs share the cookie. A tab has the data of one user, and restarts when the cookie is somebody else's. */
+/* All tabs share the cookie. */
 
 const idOf = ({ name, owner = null }) => JSON.stringify([name, owner]);
 export const userId = () => idOf(session);
@@ -88,13 +86,6 @@ function announce(user) {
   const channel = new BroadcastChannel(USER_CHANNEL);
   channel.postMessage(idOf(user));
   channel.close();
-}
-
-/** Drop all that is loaded. Unsent work is no reason to stay, because it would be sent as the next user. */
-export function restart() {
-  addEventListener("beforeunload", (event) => event.stopImmediatePropagation(), { capture: true });
-  document.body.style.display = "none"; // the new page may take long
-  location.reload();
 }
 
 /** Restart when another user signs in or out in any tab. */

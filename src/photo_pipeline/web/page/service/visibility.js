@@ -1,6 +1,6 @@
 // Who may see a photo: why it is not public, and what a change of its preset does about that.
 
-import { held, inProgress } from "./photos.js";
+import { awaitsDetection, held, inProgress } from "./photos.js";
 import { presets } from "./presets.js";
 
 export const isSigned = (url) => url.includes("sig=");
@@ -16,6 +16,7 @@ export function whyNotPublic(photo) {
   if (photo.private) return "private";
   if (photo.public !== false) return null; // unknown while it is uploading
   if (hasFailedUnchecked(photo)) return "failed";
+  if (awaitsDetection(photo)) return "checking";
   if (held(photo)) return "held";
   if (!photo.renditions.length) return inProgress(photo) ? "waiting" : "empty";
   return photo.renditions.every((one) => one.reserved) ? "reserved" : "signed";
@@ -34,9 +35,7 @@ const presetNamed = (name) => presets().find((preset) => preset.name === name);
  * @param {Partial<Photo> | Api.PhotoSummary | Api.StatusDocument} photo
  */
 export function isPublicOnceReady(photo) {
-  const reason = whyNotPublic(photo);
-  const awaitsDetection = reason === "held" && inProgress(photo) && photo.moderation.verdict === "pending";
-  if (reason !== "waiting" && !awaitsDetection) return false;
+  if (!["waiting", "checking"].includes(whyNotPublic(photo))) return false;
   const preset = presetNamed(photo.preset);
   return preset?.serve === "public" && !preset.reserved?.length; // it may reserve every rendition
 }

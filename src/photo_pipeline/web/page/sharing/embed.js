@@ -3,16 +3,15 @@
 import { h, useState } from "../parts/preact.js";
 import { remember, remembered } from "../parts/storage.js";
 import { t } from "../parts/text.js";
-import { button, copy, openDialog } from "../parts/ui.js";
+import { button, copy, listed, openDialog } from "../parts/ui.js";
 import { apiUrl } from "../service/api.js";
 import { aspectRatios } from "../service/presets.js";
 import { isSigned } from "../service/visibility.js";
 import { imageTag, onDemandSizes, renditionSizes } from "./forms.js";
-import { linkNotes, linkWarnings, pictureOf, usualPicture } from "./pictures.js";
+import { hasWatermark, linkNotes, pictureOf, usualPicture } from "./pictures.js";
 
 const STORED = "embed"; // the latest choice
 const USUAL_WIDTH = 960; // pixels
-const PREVIEW_WIDTH = 480;
 
 const atLeast = (sizes, width) => sizes.find((one) => one.width >= width) ?? sizes.at(-1);
 
@@ -29,6 +28,14 @@ function whyNoCrops({ srcset_auto: srcset = null }) {
   return isSigned(srcset) ? t("sharing.embed.signed") : null;
 }
 
+/** What the element shows. A browser loads the one of the *sizes* that suits its screen, and not always *picture*. */
+export function embedNotes(photo, picture, sizes) {
+  const widths = sizes.filter(hasWatermark).map(({ width }) => String(width));
+  const isMixed = widths.length > 0 && widths.length < sizes.length;
+  const mixed = isMixed ? [t("sharing.embed.mixed", { widths: listed(widths) })] : [];
+  return [...linkNotes([[photo, picture]]), ...mixed];
+}
+
 /** @param {Api.StatusDocument} photo It is not held, and has renditions. */
 export function openEmbed(photo) {
   const close = () => dialog.close();
@@ -41,13 +48,10 @@ function EmbedForm({ photo, close }) {
   const ratio = ratios.includes(choice.ratio) ? choice.ratio : "";
   const sizes = sizesOf(photo, ratio);
   const picture = atLeast(sizes, choice.width);
-  const previewUrl = apiUrl(atLeast(sizes, PREVIEW_WIDTH).url);
+  const previewUrl = apiUrl(picture.url);
   const code = imageTag(photo, picture, sizes);
-  const warnings = [
-    !photo.alt_text && t("sharing.embed.noAltText"),
-    whyNoCrops(photo),
-    ...linkWarnings([[photo, picture]]),
-  ];
+  const notes = embedNotes(photo, picture, sizes);
+  const warnings = [...notes, !photo.alt_text && t("sharing.embed.noAltText"), whyNoCrops(photo)];
 
   function choose(change) {
     const next = { ...choice, ratio, ...change };
@@ -58,7 +62,7 @@ function EmbedForm({ photo, close }) {
   function onSubmit(event) {
     event.preventDefault();
     close();
-    copy(code, t("sharing.embed.code"), linkNotes([[photo, picture]]));
+    copy(code, t("sharing.embed.code"), notes);
   }
 
   const ratioOptions = ratios.map((one) =>

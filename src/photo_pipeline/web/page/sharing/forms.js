@@ -42,25 +42,38 @@ export function renditionSizes(photo, picture) {
   return [...new Map(same.map((one) => [one.width, one])).values()].sort((a, b) => a.width - b.width);
 }
 
+/** The rendition that an uncropped on-demand size is made from: the API gives both URLs the same version. */
+function sourceOf({ renditions }, url) {
+  const versionOf = (address) => address.match(/[?&]v=(\w+)/)?.[1];
+  return renditions.findLast((one) => versionOf(one.url) === versionOf(url));
+}
+
 /**
  * The on-demand sizes of a photo, smallest first: those of `srcset_auto`, or their crops to a *ratio* such as "16:9".
+ * Each names its `source`, a rendition.
  * @param {Api.StatusDocument} photo
  */
 export function onDemandSizes(photo, ratio = "") {
   const [across, down] = ratio ? ratio.split(":").map(Number) : [photo.width, photo.height];
-  const sized = (url, width) => ({ url, width, height: Math.max(1, Math.round((width * down) / across)) });
-  const whole = (photo.srcset_auto?.split(", ") ?? [])
-    .map((entry) => entry.split(" "))
-    .map(([url, width]) => sized(url, parseInt(width, 10)));
+  const heightOf = (width) => Math.max(1, Math.round((width * down) / across));
+  const whole = (photo.srcset_auto?.split(", ") ?? []).map((entry) => {
+    const [url, descriptor] = entry.split(" ");
+    const width = parseInt(descriptor, 10);
+    return { url, width, height: heightOf(width), source: sourceOf(photo, url) };
+  });
   if (!ratio || !whole.length) return whole;
   // Pictures are never enlarged, so the height of the largest size can limit the width of a crop.
-  const height = Math.round((whole.at(-1).width * photo.height) / photo.width);
-  const widest = Math.floor((height * across) / down) || 1;
-  // The `v` of an uncropped size does not cover the focal point.
-  const cropped = (url) => `${url.split("?")[0]}-${across}x${down}?v=${photo.picture_version}`;
-  return whole
-    .filter((_, n) => n === 0 || whole[n - 1].width < widest)
-    .map(({ url, width }) => sized(cropped(url), Math.min(width, widest)));
+  const maxHeight = Math.round((whole.at(-1).width * photo.height) / photo.width);
+  const widest = Math.floor((maxHeight * across) / down) || 1;
+  function crop(size) {
+    const width = Math.min(size.width, widest);
+    const height = heightOf(width);
+    const { source } = whole.find((one) => one.width >= width && one.source.height >= height) ?? whole.at(-1);
+    // The `v` of an uncropped size does not cover the focal point.
+    const url = `${size.url.split("?")[0]}-${across}x${down}?v=${photo.picture_version}`;
+    return { url, width, height, source, isCrop: true };
+  }
+  return whole.filter((_, n) => n === 0 || whole[n - 1].width < widest).map(crop);
 }
 
 /** Each format turns pairs of a photo and its picture into text. The keys are stored in browsers. */

@@ -78,22 +78,20 @@ function linkNote(kind, n, pairs) {
 export function linkNotes(pairs) {
   const isOpen = ([photo, { url, reserved }]) => photo.public !== false && !reserved && !isSigned(url);
   const working = pairs.filter((pair) => isOpen(pair) || isSigned(pair[1].url));
-  const watermarked = working.filter(([photo, picture]) => hasWatermark(photo, picture)).length;
-  const clean = working.length - watermarked;
+  const watermarked = working.filter(([, picture]) => hasWatermark(picture));
+  const clean = working.length - watermarked.length;
+  const isCrop = watermarked.some(([, picture]) => picture.isCrop);
   const open = pairs.filter(isOpen).length;
   return [
-    linkNote("watermarked", watermarked, pairs),
+    isCrop ? t("sharing.embed.cropped") : linkNote("watermarked", watermarked.length, pairs),
     linkNote("clean", clean, pairs),
     linkNote("public", open, pairs),
     ...linkWarnings(pairs),
   ].filter(Boolean);
 }
 
-/** An on-demand size has no name. It is made from the renditions that are not reserved. */
-function hasWatermark({ renditions }, picture) {
-  const sources = picture.name ? [picture] : renditions.filter(({ reserved }) => !reserved);
-  return sources.some(({ name }) => name.includes("-watermarked"));
-}
+/** Whether a rendition has a watermark, or the `source` of an on-demand size. */
+export const hasWatermark = (picture) => (picture.source ?? picture).name.includes("-watermarked");
 
 /** Warnings about the links to *pairs* of a photo and its picture: that they are not public, and when they expire. */
 export function linkWarnings(pairs) {

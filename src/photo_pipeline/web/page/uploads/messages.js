@@ -1,8 +1,8 @@
 // Texts about batches: titles, file names, problems and the time left.
 
-import { failure } from "../parts/messages.js";
+import { failure, reason } from "../parts/messages.js";
 import { h } from "../parts/preact.js";
-import { format, parts, t, uploadReason } from "../parts/text.js";
+import { format, parts, t } from "../parts/text.js";
 import { clock, day, duration, shortDay } from "../parts/ui.js";
 import { now } from "../service/clock.js";
 import { isRejected } from "../service/photos.js";
@@ -62,7 +62,7 @@ export const byName = (photos) => [...photos].sort((a, b) => order.compare(a.fil
 /** The unusable files by reason: [{reason, files: [{name, id}]}]. */
 export function problems({ refused }, { failed }) {
   const all = [
-    ...refused.map(({ name, code, detail }) => ({ name, reason: uploadReason(code, detail) })),
+    ...refused.map(({ name, code, detail }) => ({ name, reason: reason(code, detail) })),
     ...failed.map(({ filename, id, error }) => ({ name: filename, id, reason: failure(error?.code).title })),
   ];
   return [...Map.groupBy(all, ({ reason }) => reason)].map(([reason, files]) => ({ reason, files }));

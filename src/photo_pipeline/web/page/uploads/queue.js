@@ -7,6 +7,7 @@ import { now } from "../service/clock.js";
 import { idPrefix } from "../service/ids.js";
 import { applyChange, forget, photos, refreshQuietly, report, unsent } from "../service/photos.js";
 import { maxUploadBytes, stagesOf } from "../service/presets.js";
+import { isRestarting } from "../service/restart.js";
 import { abortOnStall } from "../service/stalls.js";
 import { earlyChanges, whileUploading } from "../service/unknown-photos.js";
 import { newKey, reportBatch } from "./batches.js";
@@ -61,8 +62,9 @@ export async function enqueue(batch, chosen) {
   for (let n = 0; n < uploads.length; n += CHUNK) {
     const some = uploads.slice(n, n + CHUNK);
     for (const [i, upload] of some.entries()) upload.photo = photoOf(upload, order(n + i));
-    // Measure the first chunk, which is visible; the others get a likely aspect ratio.
-    if (!n) await Promise.all(some.map(({ photo }) => measure(photo)));
+    // Measure the last files, which are visible; the others get a likely aspect ratio.
+    const visible = some.filter((_, i) => n + i >= uploads.length - CHUNK);
+    await Promise.all(visible.map(({ photo }) => measure(photo)));
     for (const { photo } of some) {
       unsent.add(photo);
       batch.photos.add(photo);
@@ -89,10 +91,10 @@ function withoutTooLarge(batch, files) {
   return fitting;
 }
 
-/** Sort keys for the photos of a batch, in the form of ids: the first photo is on top. */
+/** Sort keys for the photos of a batch, in the form of ids: the last one is on top, as the API will list them. */
 function orderOf(moment) {
   const beginning = idPrefix(moment);
-  return (n) => `${beginning}-7fff-bfff-${String(999_999 - n).padStart(12, "0")}`;
+  return (n) => `${beginning}-7fff-bfff-${String(n).padStart(12, "0")}`;
 }
 
 /** @returns {Photo} A placeholder to show before the service knows the photo. */
@@ -117,6 +119,7 @@ const photoOf = ({ batch, file, preset, isPrivate }, order) => ({
 });
 
 function fill() {
+  if (isRestarting()) return;
   while (!paused && running.size < AT_ONCE && waiting.length) run(waiting.shift());
   if (!sending()) tidy();
   reportBatch();

@@ -5,30 +5,57 @@ import { useMount } from "../parts/hooks.js";
 import { h, useRef, useState } from "../parts/preact.js";
 import { t } from "../parts/text.js";
 import { useTitle } from "../parts/title.js";
-import { go, icon } from "../parts/ui.js";
+import { go, icon, openDialog } from "../parts/ui.js";
+import { hasUnsavedWork } from "../parts/unsaved-work.js";
 import { recount } from "../service/counts.js";
 import { forgetList } from "../service/lists.js";
 import { readPresets } from "../service/presets.js";
-import { may, restart, signIn, userId } from "../service/session.js";
+import { restart } from "../service/restart.js";
+import { hasAccess, may, signIn, userId } from "../service/session.js";
 import { reconnect } from "../service/stream.js";
 import { resumeUploads } from "../uploads/missing.js";
 import { resume } from "../uploads/queue.js";
 
 const TOKEN_PREFIX = "phototoken_";
+/** @type {[RegExp, Api.Scope][]} Routes, and a scope with which they are of use. */
+const SCOPES = [
+  [/^#\/(photos|uploads|trash)/, "read"],
+  [/^#\/(photos$|uploads)/, "upload"],
+  [/^#\/review/, "review"],
+  [/^#\/operations/, "operate"],
+];
 
 function problemText(error, key) {
   if (error.status !== 401) return t("frame.signInFailed", { reason: error.message });
   return t(key.startsWith(TOKEN_PREFIX) ? "frame.unknownToken" : "frame.unknownKey");
 }
 
-export const routeAfterSignIn = (to) => (to?.startsWith("#/") && !to.startsWith("#/sign-in") ? to : "#/photos");
+/** The route *to*, if the user may use its view; else the first view that the user may use. */
+export function routeAfterSignIn(to) {
+  const isAllowed = (route) => SCOPES.some(([pattern, scope]) => pattern.test(route) && may(scope));
+  return [to, "#/photos", "#/review", "#/operations"].find(isAllowed) ?? "#/photos";
+}
+
+/** Ask for a key after a 401. Unsaved work stays on the screen, behind a dialog. */
+export function askForKey() {
+  // Several requests may be refused before the form appears. A dialog that is being sent asks again when it returns.
+  if (location.hash.startsWith("#/sign-in") || document.querySelector(".sign-in, dialog[data-sending]")) return;
+  if (!hasUnsavedWork(document)) return go(`#/sign-in?to=${encodeURIComponent(location.hash)}`);
+  const form = h(SignInForm, { to: location.hash, hasEnded: true, proceed: () => dialog.close() });
+  const dialog = openDialog({ class: "ask", "aria-label": t("frame.signIn") }, form);
+}
 
 /** @param {Route} route */
 export function SignInView({ query }) {
+  useTitle(t("frame.signIn"));
+  return h(SignInForm, { to: query.get("to"), hasEnded: query.has("to") && hasAccess(), proceed: go });
+}
+
+/** *proceed* gets the next route, unless another user signs in, for whom the tab restarts. */
+function SignInForm({ to, hasEnded, proceed }) {
   const field = useRef(null);
   const [isBusy, setBusy] = useState(false);
   const [problem, setProblem] = useState(null);
-  useTitle(t("frame.signIn"));
   useMount(() => field.current.focus());
 
   function refuse(text) {
@@ -39,12 +66,12 @@ export function SignInView({ query }) {
   async function onSubmit(event) {
     event.preventDefault();
     setBusy(true);
-    const next = routeAfterSignIn(query.get("to"));
     const before = { user: userId(), hasData: may("read") || may("upload") || may("review") };
     const key = field.current.value.trim();
     try {
       const isSignedIn = await signIn(key);
       if (!isSignedIn) return refuse(t("frame.visitorKey"));
+      const next = routeAfterSignIn(to);
       if (before.hasData && before.user !== userId()) {
         // The loaded photos and the pending uploads are somebody else's.
         history.replaceState(null, "", next);
@@ -57,7 +84,7 @@ export function SignInView({ query }) {
       if (may("upload")) resumeUploads();
       recount(0);
       showTrashLink();
-      go(next);
+      proceed(next);
     } catch (error) {
       refuse(problemText(error, key));
     } finally {
@@ -70,7 +97,7 @@ export function SignInView({ query }) {
     "form",
     { class: "sign-in", onSubmit },
     icon("mark"),
-    h("h1", {}, "Photo Pipeline"),
+    h("h1", {}, hasEnded ? t("frame.signInEnded") : "Photo Pipeline"),
     h("label", { for: "key" }, t("frame.key")),
     h("input", {
       ref: field,

@@ -8,7 +8,7 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.shares import Share
 from photo_pipeline.domain.values.moderation import Verdict
 from photo_pipeline.domain.values.status import UNFINISHED, PhotoStatus
-from photo_pipeline.errors import NotReadyError
+from photo_pipeline.errors import NotReadyError, error_class
 
 MAX_NAMED: Final = 10  # photos in one message
 
@@ -21,7 +21,10 @@ class Obstacle(StrEnum):
     FAILURE = "has failed"
 
     def describe(self, photo: Photo) -> str:
-        return f"photo {photo.id} ({photo.filename!r}) {self}"
+        text = f"photo {photo.id} ({photo.filename!r}) {self}"
+        # The error's own message may name servers and files.
+        error = error_class(photo.error.code) if self is Obstacle.FAILURE and photo.error else None
+        return f"{text}: {error.meaning().removesuffix('.')}" if error else text
 
 
 def find_obstacle(photo: Photo) -> Obstacle | None:

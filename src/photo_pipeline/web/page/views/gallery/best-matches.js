@@ -20,7 +20,7 @@ const REFRESH_DELAY_MS = 1000; // batches many changes
 const found = new WeakMap();
 
 /**
- * Read the best matches once the exact ones are complete, and again when one of them has changed.
+ * Read the best matches once the exact ones are complete, and again when a photo has changed or arrived.
  * @param {import("../../service/lists.js").List} list The exact matches.
  */
 export function useBestMatches(list) {
@@ -29,12 +29,17 @@ export function useBestMatches(list) {
   const [, read] = useReader(async () => isDue && readMatches(list), [isDue]);
   useMount(() => {
     const readSoon = batched(read, REFRESH_DELAY_MS);
-    const isOutdated = (photo) => found.get(list)?.revisions.get(photo) < photo.revision;
-    return listen((changed) => [...changed].some(isOutdated) && readSoon());
+    return listen((changed) => [...changed].some((photo) => mayChangeMatches(list, photo)) && readSoon());
   });
   const { photos: matches = [], incomplete = false } = found.get(list) ?? {};
   const photos = matches.filter((photo) => isShowable(photo) && !list.has(photo)).slice(0, SHOWN);
   return { photos, incomplete, isShown: photos.length > 0 || incomplete, isPending: isDue && !found.has(list) };
+}
+
+function mayChangeMatches(list, photo) {
+  const revision = found.get(list)?.revisions.get(photo);
+  if (revision !== undefined) return revision < photo.revision;
+  return photo.status === "done" && isShowable(photo) && !list.has(photo);
 }
 
 async function readMatches(list) {

@@ -5,7 +5,7 @@ import { day } from "../../parts/ui.js";
 import { now } from "../../service/clock.js";
 import { listen } from "../../service/photos.js";
 import { Grid } from "./grid.js";
-import { foundTitle, layOut, waits } from "./layout.js";
+import { foundTitle, layOut, needsLayout } from "./layout.js";
 import { positionOf } from "./positions.js";
 import { timeBefore } from "./rail.js";
 import { SelectionController } from "./selection/controller.js";
@@ -26,7 +26,7 @@ export class GalleryController {
   #state;
   #changed;
   #width = 0;
-  #unfoldTimer = 0;
+  #reshapeTimer = 0;
   /** @type {import("./positions.js").Position} */
   #position = null; // where Back returns to
 
@@ -117,7 +117,7 @@ export class GalleryController {
   #photosChanged(changed) {
     this.#arrange();
     for (const photo of changed) this.grid.redraw(photo);
-    this.#unfold(changed);
+    this.#reshape(changed);
     this.#changed();
   }
 
@@ -199,14 +199,14 @@ export class GalleryController {
     this.#lay();
   }
 
-  /** Give folded photos their tiles once they have something to show. */
-  #unfold(changed) {
+  /** Lay out again soon if a folded photo has got something to show, or a tile another shape. */
+  #reshape(changed) {
     const { list, laid } = this.#state;
-    const ready = (photo) =>
-      list.has(photo) && this.grid.topOf(photo) === undefined && !waits(photo) && laid.includes(photo);
-    if (this.#unfoldTimer || ![...changed].some(ready)) return;
-    this.#unfoldTimer = setTimeout(() => {
-      this.#unfoldTimer = 0;
+    const isOutdated = (photo) =>
+      list.has(photo) && needsLayout(photo, this.grid.cellOf(photo)) && laid.includes(photo);
+    if (this.#reshapeTimer || ![...changed].some(isOutdated)) return;
+    this.#reshapeTimer = setTimeout(() => {
+      this.#reshapeTimer = 0;
       if (this.#isShown) this.#lay();
     }, SETTLE_MS);
   }

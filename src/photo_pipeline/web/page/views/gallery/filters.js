@@ -9,6 +9,7 @@ import { galleryUrl } from "../../service/lists.js";
 import { hasDescriptionSearch } from "../../service/session.js";
 import { partsOf } from "../../service/words.js";
 import { forgetSearches, rememberSearch } from "./last-searches.js";
+import { meaningOf, withFilter } from "./next-search.js";
 import { pastedPhoto, Search } from "./searching.js";
 import { suggestionGroup, suggestionsFor } from "./suggestions.js";
 import { chipsOf, openDateRange, swatch, withoutDays } from "./terms.js";
@@ -41,16 +42,6 @@ export function toggle(text, n, value, filters) {
     " ",
     h("b", {}, n ? count(n) : ""),
   );
-}
-
-const SEVERAL = ["q", "label", "color", "folder"]; // each further one narrows the search; other kinds replace
-
-/** *filters* with another one. */
-function withFilter(filters, one) {
-  const words = one.before ? [{ kind: "q", value: one.before }] : [];
-  if (one.filters) return [...withoutDays(filters), ...words, ...one.filters];
-  const stay = filters.filter(({ kind }) => SEVERAL.includes(kind) || kind !== one.kind);
-  return [...stay, ...words, one];
 }
 
 /** *filters* without the last one; of several words, without the last word. */
@@ -143,14 +134,17 @@ function SearchField({ filters }) {
     if (picked) document.getElementById(idOf(picked)).scrollIntoView({ block: "nearest" });
   }, [picked?.key]);
 
-  function choose(one) {
+  async function choose(one) {
     if (one.photo) go(`#/photos/${one.photo.id}`);
     else if (one.kind === "days") askForDays(filters);
     else if (one.kind === "search") show(one.filters);
     else if (one.kind === "forget") {
       forgetSearches();
       redraw();
-    } else show(withFilter(filters, one));
+    } else {
+      const next = await withFilter(filters, one);
+      if (input.current) show(next);
+    }
   }
 
   function step(by) {
@@ -160,15 +154,13 @@ function SearchField({ filters }) {
     setPickedKey(suggestions.at(to % suggestions.length).key);
   }
 
+  /** Only a suggestion that the user has picked counts. The others depend on which responses have arrived. */
   async function enter({ ctrlKey, metaKey }) {
     const onlyWords = ctrlKey || metaKey;
-    const words = { kind: "q", value: typed };
     if (!typed && (onlyWords || !picked)) return;
     keepTyping();
-    if (onlyWords) return choose(words);
-    if (picked || highlighted?.kind !== "q") return choose(highlighted ?? words);
-    const named = await search.named(typed);
-    if (input.current) choose(named ?? words);
+    const chosen = onlyWords ? { kind: "q", value: typed } : (picked ?? (await meaningOf(filters, typed)));
+    if (input.current) choose(chosen);
   }
 
   async function onInput() {

@@ -16,7 +16,7 @@ import { nothingFound, nothingYet, skeleton } from "./empty.js";
 import { exclusionNote } from "./exclusions.js";
 import { filterField, toggle } from "./filters.js";
 import { galleryKeys } from "./keys.js";
-import { IdOffers } from "./nothing-found.js";
+import { NoExactResult } from "./nothing-found.js";
 import { whenPrinted } from "./print.js";
 import { Rail } from "./rail.js";
 import { actionRunner } from "./selection/actions.js";
@@ -47,8 +47,7 @@ export function GalleryView({ query }) {
   }
 
   function emptyState() {
-    if (matches.isShown)
-      return h("p", { class: "empty inexact", role: "status" }, t("search.noExact"), h(IdOffers, { filters }));
+    if (matches.isShown) return h(NoExactResult, { filters });
     if (matches.isPending) return skeleton();
     if (cannotRead() && may("upload")) return nothingYet();
     if (list.error) return problemNode("photos", list.error, () => controller.load());

@@ -43,6 +43,10 @@ export class Grid {
     return place && this.offset + place.section.top + HEADING + place.cell.top;
   }
 
+  cellOf(photo) {
+    return this.#places.get(photo)?.cell;
+  }
+
   /** The scroll anchor: a visible photo, and its distance from the top of the viewport. */
   anchor() {
     const line = window.scrollY - this.offset + BELOW_BAR;

@@ -2,8 +2,9 @@
 
 import { t } from "../../parts/text.js";
 import { day } from "../../parts/ui.js";
-import { held, inProgress } from "../../service/photos.js";
+import { inProgress } from "../../service/photos.js";
 import { dayOfPhoto, periodText } from "./terms.js";
+import { isBlank } from "./tile.js";
 
 const GAP = 4;
 export const HEADING = 56;
@@ -71,7 +72,7 @@ function rows(photos, width, wanted, unfolded) {
     let left = 0;
     for (const photo of row) {
       const own = shape(photo, wanted) * height;
-      cells.push({ photo, n: cells.length, left, top, width: own, height });
+      cells.push({ photo, ratio: ratioOf(photo), n: cells.length, left, top, width: own, height });
       left += own + GAP;
     }
     top += height + GAP;
@@ -109,8 +110,11 @@ function rows(photos, width, wanted, unfolded) {
   return { cells, folds, inner: top - GAP };
 }
 
-/** The clamped aspect ratio; a tile without a picture is as narrow as its text allows. */
-const shape = (photo, height) =>
-  photo.status === "failed" || held(photo)
-    ? NARROW / height
-    : Math.min(2.2, Math.max(0.66, photo.width / photo.height));
+/** The clamped aspect ratio of a tile; null if it has no picture. */
+const ratioOf = (photo) => (isBlank(photo) ? null : Math.min(2.2, Math.max(0.66, photo.width / photo.height)));
+
+/** A tile without a picture is as narrow as its text allows. */
+const shape = (photo, height) => ratioOf(photo) ?? NARROW / height;
+
+/** Whether a photo needs another place than its *cell*, which is undefined while the photo is folded. */
+export const needsLayout = (photo, cell) => (cell ? cell.ratio !== ratioOf(photo) : !waits(photo));

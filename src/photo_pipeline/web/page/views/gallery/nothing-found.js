@@ -52,16 +52,20 @@ async function findSearchedIds(filters) {
   return (await Promise.all(searches)).flat();
 }
 
-/** Buttons for the photos of those owners and batches. */
-export function IdOffers({ filters }) {
+/** Buttons for the photos of those owners and batches, and for those of a searched day. */
+function Offers({ filters, days }) {
   const found = useLoaded(() => findSearchedIds(filters)) ?? [];
+  const foundDays = days.filter(({ n }) => n > 0);
   useOwnerNames();
   function offer({ filter, rest }) {
     const id = filter.kind === "owner" ? ownerText(filter.value) : filter.value;
     const text = t(`search.of.${filter.kind}`, { id, n: filter.n });
     return button(text, { kind: "main", onClick: () => show([...rest, filter]) });
   }
-  return h("span", { class: "row", hidden: !found.length }, found.map(offer));
+  const dayOffer = (search) =>
+    button(t(`search.of.${search.by}`, { n: search.n }), { kind: "main", onClick: () => show(search.filters) });
+  const buttons = [...found.map(offer), ...foundDays.map(dayOffer)];
+  return h("span", { class: "row", hidden: !buttons.length }, buttons);
 }
 
 /** The `day` that *filters* search for, as words or as a range, and the `rest` of them; else null. */
@@ -91,6 +95,12 @@ function reasonText(terms, explanation, shownDay) {
   return terms.length > 1 ? t("search.notTogether") : "";
 }
 
+/** The note above the best matches of a search without exact ones. */
+export function NoExactResult({ filters }) {
+  const days = useLoaded(() => findDaySearches(filters)) ?? [];
+  return h("p", { class: "empty inexact", role: "status" }, t("search.noExact"), h(Offers, { filters, days }));
+}
+
 /** The empty state of a search. */
 export function NoResult({ filters }) {
   const terms = termsOf(filters);
@@ -98,9 +108,6 @@ export function NoResult({ filters }) {
   const withheld = useLoaded(() => withheldLabels(filters)) ?? [];
   const days = useLoaded(() => findDaySearches(filters)) ?? [];
   const shownDay = days.find(({ by }) => by === shownDate(filters).name);
-  const dayOffer = (search) =>
-    search.n > 0 &&
-    button(t(`search.of.${search.by}`, { n: search.n }), { kind: "main", onClick: () => show(search.filters) });
   const isOff = filters.some(({ kind }) => kind === "q") && isDescriptionSearchOff();
   const remedy = ({ out, rest, n }) =>
     button(t("search.leaveOut", { what: quoted(out), n }), { onClick: () => show(joined(rest)) });
@@ -111,13 +118,7 @@ export function NoResult({ filters }) {
     isOff && h("p", {}, t("search.descriptionOff")),
     withheld.length > 0 && h("p", {}, t("search.withheld", { what: quoted(withheld.map((text) => ({ text }))) })),
     h("p", { role: "status" }, reasonText(terms, explanation, shownDay)),
-    h(IdOffers, { filters }),
-    h(
-      "p",
-      { class: "row" },
-      days.map(dayOffer),
-      explanation?.ways.map(remedy),
-      button(t("search.all"), { onClick: () => show([]) }),
-    ),
+    h(Offers, { filters, days }),
+    h("p", { class: "row" }, explanation?.ways.map(remedy), button(t("search.all"), { onClick: () => show([]) })),
   );
 }

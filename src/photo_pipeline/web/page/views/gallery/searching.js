@@ -3,14 +3,13 @@
 import { language } from "../../parts/text.js";
 import { fetchJson } from "../../service/api.js";
 import { PARTIAL, queryOf } from "../../service/lists.js";
-import { findOwners, ownersNamed } from "../../service/owners.js";
+import { findOwners } from "../../service/owners.js";
 import { tokenOwner } from "../../service/session.js";
 import { excludes, literally, partsOf } from "../../service/words.js";
 import { daysAsFilters, shownDate, withoutDays } from "./terms.js";
-import { fold, typedDays, typedMonths } from "./typed-days.js";
+import { fold, isDate, typedDays, typedMonths } from "./typed-days.js";
 
 const PAUSE_MS = 80; // debounces typing
-const TIMEOUT_MS = 500; // after Enter, for the response whether a file or an owner has this name
 const PHOTOS = 3;
 const LABELS = 6;
 const DAYS = 4;
@@ -41,6 +40,12 @@ function narrowed(filters, words, more) {
 export async function countFound(filters) {
   const page = await read("/photos", narrowed(filters, "", [["limit", 1], ["count", "true"], PARTIAL]));
   return page?.total ?? null;
+}
+
+/** Whether any photo matches. The API refuses a long sentence, which therefore matches none. */
+export async function hasExactMatch(filters) {
+  const page = await read("/photos", narrowed(filters, "", [["limit", 1]]));
+  return page?.items.length > 0;
 }
 
 /** The labels that *filters* name, but that the service withholds. */
@@ -94,7 +99,7 @@ async function findMonths(filters, months, before) {
   return { days: (await Promise.all(suggestions)).filter(({ n }) => n !== 0) };
 }
 
-async function findDays(filters, typed) {
+export async function findDays(filters, typed) {
   for (const [end, before] of ends(typed)) {
     const months = typedMonths(end);
     if (months.length) return findMonths(filters, months, before);
@@ -114,7 +119,9 @@ async function findDays(filters, typed) {
       n: photos,
       before,
     });
-    return { days: items.slice(0, DAYS).map(suggestion) };
+    // A whole date means its day, even without photos: the empty result then offers those of the other date.
+    const found = items.length || before || !isDate(end) ? items : [{ day: days[0], photos: 0 }];
+    return { days: found.slice(0, DAYS).map(suggestion) };
   }
   return {};
 }
@@ -143,19 +150,10 @@ export function isNamed({ filename }, typed) {
 }
 
 /** The only photo that is found, as a suggestion, if its file has the *typed* name; else null. */
-async function findNamedPhoto(filters, typed) {
+export async function findNamedPhoto(filters, typed) {
   if (!LIKE_A_NAME.test(typed)) return null;
   const { photos, total } = await findPhotos(filters, literally(typed));
   return total === 1 && isNamed(photos[0], typed) ? { photo: photos[0] } : null;
-}
-
-/** The filter for the only owner with the *typed* name, if it finds photos; else null. */
-async function findNamedOwner(filters, typed) {
-  if (filters.some(({ kind }) => kind === "owner")) return null;
-  const ids = await ownersNamed(typed);
-  if (ids.length !== 1) return null;
-  const filter = { kind: "owner", value: ids[0] };
-  return (await countFound([...filters, filter])) === 0 ? null : filter;
 }
 
 /** Searches for the latest input. Responses for earlier input are ignored, in whatever order they arrive. */
@@ -188,13 +186,5 @@ export class Search {
       this.found = found;
       this.#report();
     }
-  }
-
-  /** The photo or the owner with exactly the *typed* name, as a suggestion; else null. */
-  async named(typed) {
-    const late = new Promise((go) => setTimeout(go, TIMEOUT_MS, null));
-    const searches = [findNamedPhoto, findNamedOwner].map((find) => Promise.race([find(this.#filters, typed), late]));
-    const [photo, owner] = await Promise.all(searches);
-    return photo ?? owner;
   }
 }

@@ -15,7 +15,7 @@ const PICTURE = 56; // pixels
 
 /**
  * The groups of suggestions for what is *typed* so far, with what *search* has found. Each suggestion has a `key` and
- * its `content`. Enter takes the `first`, unless another is highlighted.
+ * its `content`. The `first` is highlighted, as a preview of what Enter will do.
  */
 export function suggestionsFor(filters, typed, search) {
   const found = typed ? whileTyping(filters, typed, search) : [["last", searches()]];

@@ -6,12 +6,19 @@ import { h, useRef, useState } from "../../parts/preact.js";
 import { labelName, t } from "../../parts/text.js";
 import { count, icon } from "../../parts/ui.js";
 import { apiUrl } from "../../service/api.js";
-import { detectedNames, held, inProgress, isRejected, rendition } from "../../service/photos.js";
+import { awaitsDetection, detectedNames, held, inProgress, isRejected, rendition } from "../../service/photos.js";
 import { cannotRead, mayEdit } from "../../service/session.js";
 import { isPublicOnceReady, whyNotPublic } from "../../service/visibility.js";
 
 /** @param {Photo} photo */
 const isMoving = (photo) => photo.sending !== undefined || inProgress(photo);
+
+/**
+ * Whether the tile has a few words instead of a picture.
+ * @param {Photo} photo
+ */
+export const isBlank = (photo) =>
+  photo.status === "failed" || (held(photo) && !awaitsDetection(photo) && !isMoving(photo));
 
 /**
  * Whether the tile shows only that the photo is waiting: of many in a row, one shows that.
@@ -42,7 +49,7 @@ export function Tile({ photo, width, isSelected = false }) {
     );
   if (photo.status === "failed")
     return link("failed", icon("alert"), h("b", {}, failure(photo.error?.code).title), name);
-  if (held(photo) && !isMoving(photo)) {
+  if (isBlank(photo)) {
     const title = t(isRejected(photo) ? "photo.held.rejected.title" : "photo.held.review.title");
     return link("held", icon("hidden"), h("b", {}, title), name);
   }
@@ -64,7 +71,7 @@ function badge(photo, state) {
   const reason = whyNotPublic(photo);
   if (!reason || (reason === "held" && state === "held")) return null;
   const title = t("visibility.because", { reason: t(`visibility.reasons.${reason}`) });
-  const symbol = isPublicOnceReady(photo) ? "wait" : "lock";
+  const symbol = reason === "checking" || isPublicOnceReady(photo) ? "wait" : "lock";
   return h("span", { key: "badge", class: "badge", title }, icon(symbol), word(t(`visibility.badges.${reason}`)));
 }
 

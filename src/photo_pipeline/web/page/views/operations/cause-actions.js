@@ -1,9 +1,9 @@
 // The actions for one cause. Where a retry cannot help, discarding comes first.
 
 import { useFocusFallback } from "../../parts/hooks.js";
-import { failure } from "../../parts/messages.js";
+import { failure, reason } from "../../parts/messages.js";
 import { h, useRef, useState } from "../../parts/preact.js";
-import { reason, t } from "../../parts/text.js";
+import { t } from "../../parts/text.js";
 import { button, duration, icon, toast } from "../../parts/ui.js";
 import { recount } from "../../service/counts.js";
 import { discardGroup, dryRunGroup, replayGroup } from "../../service/failures.js";

@@ -14,7 +14,7 @@ import { alikeNode } from "./duplicates.js";
 import { historyNode } from "./history.js";
 import { approved, broken, preserved, privacy, reported, waiting } from "./notices.js";
 import { ownerRow } from "./owner.js";
-import { renditions } from "./renditions.js";
+import { renditions, urlRow } from "./renditions.js";
 import { replacement } from "./replace.js";
 import { results } from "./results.js";
 import { similarNode } from "./similar.js";
@@ -36,7 +36,7 @@ export function facts(state, editing) {
     photo && heading(photo),
     document && [
       cameraNode(document.camera),
-      h("div", { class: "standing" }, visibility(document), ownerRow(document, saved)),
+      h("div", { class: "standing" }, visibility(document), urlRow(document), ownerRow(document, saved)),
       notices(state),
       results(state),
       textSection(document, saved, editing),

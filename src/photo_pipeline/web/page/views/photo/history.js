@@ -8,8 +8,9 @@ import { dayAndTime } from "../../parts/ui.js";
 import { quote, similarPhotoId, similarPhotoNode, statementNode } from "../review/reports.js";
 
 /** @param {Api.TimelineDocument} entry */
-function eventName({ type, revision }) {
+function eventName({ type, revision, is_undo: isUndo }) {
   if (revision === 1) return t("photo.history.uploaded");
+  if (isUndo) return t("photo.history.events.undecided");
   return textAt(`photo.history.events.${type.replace("photo.", "")}`);
 }
 

@@ -9,6 +9,7 @@ import { t, textAt } from "../../parts/text.js";
 import { button, dayAndTime, emptyView, icon, linkButton, toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { letterOf, retryPhoto } from "../../service/failures.js";
+import { awaitsModerator } from "../../service/photos.js";
 import { may, mayEdit, tokenOwner } from "../../service/session.js";
 import { moderatorName } from "../review/facts.js";
 import { sentences } from "../review/outcome.js";
@@ -86,7 +87,7 @@ export function waiting(state) {
     h("h2", {}, icon("hidden"), title),
     h("p", {}, t(`photo.held.${name}.text`, { by: moderatorName(by), reason })),
     tokenOwner() ? statement && quote(statement) : statementNode(statement),
-    ["review", "blocked"].includes(verdict) && !photo.report_count && reviewLink(photo),
+    awaitsModerator(photo) && !photo.report_count && reviewLink(photo),
     verdict === "rejected" && may("review") && rejectionActions(state),
   );
 }

@@ -6,7 +6,7 @@ import { labelName, t } from "../../parts/text.js";
 import { classes, icon, listed, outline } from "../../parts/ui.js";
 import { useSharpest, zoomButton, zoomFrame } from "../../parts/zoom.js";
 import { apiUrl } from "../../service/api.js";
-import { detectedNames, held, isRejected, photos, rendition } from "../../service/photos.js";
+import { awaitsDetection, detectedNames, held, isRejected, photos, rendition } from "../../service/photos.js";
 import { reviewedUrl } from "../review/viewer.js";
 import { hasProportionsOf, sharperUrls } from "./sharper.js";
 import { NEWER, OLDER } from "./state.js";
@@ -44,7 +44,7 @@ function sourceOf(state) {
     const url = reviewedUrl(`/review/${photo.id}/${shown?.name ?? "original"}`, photo.revision);
     return { url, shown };
   }
-  if (held(photo)) return {};
+  if (held(photo) && !awaitsDetection(photo)) return {};
   const shown = state.shownOf(photo);
   if (shown) return { url: apiUrl(shown.url), shown };
   // A failed photo shows its original, as far as the browser can decode it.

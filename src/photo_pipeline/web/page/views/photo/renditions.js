@@ -3,9 +3,31 @@
 import { Fold } from "../../parts/fold.js";
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, copy, count, size } from "../../parts/ui.js";
+import { button, copy, count, icon, size } from "../../parts/ui.js";
 import { publicUrl } from "../../service/api.js";
-import { linkNotes, linkWarnings, pictureLabel } from "../../sharing/pictures.js";
+import { linkNotes, linkWarnings, pictureLabel, pictureOf, usualPicture } from "../../sharing/pictures.js";
+
+const sizeText = ({ width, height }) => `${count(width)} × ${count(height)}`;
+
+function copyUrl(photo, picture) {
+  copy(publicUrl(picture.url), t("photo.address", { size: sizeText(picture) }), linkNotes([[photo, picture]]));
+}
+
+/**
+ * The rendition that the dialog for links would choose, with the button that copies its URL.
+ * @param {Api.StatusDocument} photo
+ */
+export function urlRow(photo) {
+  const picture = pictureOf(photo, usualPicture([photo]));
+  if (!picture) return null;
+  return h(
+    "p",
+    { class: "url" },
+    icon("copy"),
+    h("span", { class: "soft" }, pictureLabel([photo], picture.name)),
+    button(t("photo.copyAddress"), { kind: "plain", onClick: () => copyUrl(photo, picture) }),
+  );
+}
 
 /** @param {Api.StatusDocument} photo */
 export function renditions(photo, shown, choose) {
@@ -16,10 +38,6 @@ export function renditions(photo, shown, choose) {
   const sorted = photo.renditions.toSorted((a, b) => Number(a.reserved ?? false) - Number(b.reserved ?? false));
   const pairs = sorted.map((one) => [photo, one]);
   const srcsetPairs = sorted.filter(({ url }) => srcset.includes(`${publicUrl(url)} `)).map((one) => [photo, one]);
-  const copyUrl = (one) => {
-    const what = t("photo.address", { size: `${count(one.width)} × ${count(one.height)}` });
-    copy(publicUrl(one.url), what, linkNotes([[photo, one]]));
-  };
   const copySrcset = () => copy(srcset, "srcset", linkNotes(srcsetPairs));
   const row = (one) =>
     h(
@@ -33,7 +51,7 @@ export function renditions(photo, shown, choose) {
           "aria-pressed": one === shown,
           onClick: () => choose(one.name),
         },
-        h("b", {}, `${count(one.width)} × ${count(one.height)}`),
+        h("b", {}, sizeText(one)),
         h("small", { title: one.name }, pictureLabel([photo], one.name)),
         h("span", {}, size(one.bytes)),
       ),
@@ -43,7 +61,7 @@ export function renditions(photo, shown, choose) {
           kind: "quiet square",
           "aria-label": t("photo.copyAddressOf", { name: one.name }),
           title: t("photo.copyAddress"),
-          onClick: () => copyUrl(one),
+          onClick: () => copyUrl(photo, one),
         },
         "copy",
       ),

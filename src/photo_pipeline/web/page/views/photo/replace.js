@@ -1,9 +1,9 @@
 // Replace the file of a photo: choose it, confirm, send it, and show what has become of it.
 
-import { failure } from "../../parts/messages.js";
+import { failure, reason } from "../../parts/messages.js";
 import { h } from "../../parts/preact.js";
 import { ProgressToast } from "../../parts/progress-toast.js";
-import { t, uploadReason } from "../../parts/text.js";
+import { t } from "../../parts/text.js";
 import { button, icon, openDialog, toast } from "../../parts/ui.js";
 import { ApiError, apiUrl, reportKeyNeeded } from "../../service/api.js";
 import { inProgress, isRejected, refreshQuietly } from "../../service/photos.js";
@@ -64,8 +64,8 @@ async function replace(photo, file, form) {
   } catch (error) {
     // The API's detail for the same file names a route, which only a program can use.
     const isSameFile = error.code === "invalid_request" && photo.cover;
-    const reason = isSameFile ? t("photo.replace.sameFile") : uploadReason(error.code, error.detail);
-    toast(t("photo.replace.refused", { name: photo.filename, reason }));
+    const why = isSameFile ? t("photo.replace.sameFile") : error.message;
+    toast(t("photo.replace.refused", { name: photo.filename, reason: why }));
   } finally {
     progress.remove();
   }
@@ -107,7 +107,7 @@ export function replacement(photo) {
     );
   }
   if (status !== "failed") return null;
-  const why = error.code === "quota_exceeded" ? uploadReason(error.code) : failure(error.code).title;
+  const why = error.code === "quota_exceeded" ? reason(error.code, error.message) : failure(error.code).title;
   return h(
     "section",
     { class: "notice alarm" },

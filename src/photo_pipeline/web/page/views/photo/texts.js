@@ -2,6 +2,7 @@
 
 import { Fold } from "../../parts/fold.js";
 import { useMount } from "../../parts/hooks.js";
+import { savedText } from "../../parts/messages.js";
 import { h, useLayoutEffect, useRef, useState } from "../../parts/preact.js";
 import { rivalChoice, rivalStatus } from "../../parts/rival-text.js";
 import { format, t, textAt } from "../../parts/text.js";
@@ -93,7 +94,7 @@ function TextField({ photo, name, saved }) {
   useMount(() => onDraftSaved(id, name, showSaved));
 
   function showSaved(response) {
-    setStatus(draftOf(id, name) === undefined ? t("photo.saved") : "");
+    setStatus(draftOf(id, name) === undefined ? savedText(response) : "");
     saved(response);
   }
 

@@ -6,7 +6,7 @@ import { h, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
-import { button, dayAndTime, go, toast } from "../../parts/ui.js";
+import { button, dayAndTime, go, loadingView, toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { onCounts } from "../../service/counts.js";
 import { readItems } from "../../service/pages.js";
@@ -29,7 +29,7 @@ export function BlocklistView({ query }) {
   useFocusFallback(root, () => root.current.querySelector("h1").focus({ preventScroll: true }));
 
   function content() {
-    if (!result) return null;
+    if (!result) return loadingView();
     const { found, error } = result;
     if (error) return problemNode("blocklist", error, read);
     if (!found.items.length) return h("p", { role: "status" }, t(`review.blocklist.${label ? "noMatch" : "nothing"}`));

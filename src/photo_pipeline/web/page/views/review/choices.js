@@ -1,6 +1,6 @@
 // The verdicts that Review offers for a photo, besides a rejection.
 
-import { isRejected } from "../../service/photos.js";
+import { awaitsModerator, isRejected } from "../../service/photos.js";
 
 /**
  * Whether a photo waits only because of reports or appeals, so that a dismissal takes it out of the queue.
@@ -15,9 +15,14 @@ export const isDismissible = ({ report_count: reported, causes = [] }) => report
  */
 export function isApprovable(item) {
   if (!isDismissible(item) || isRejected(item)) return true;
-  const { verdict, held_by_report: isHeldByReport } = item.moderation;
-  return ["review", "blocked"].includes(verdict) && !isHeldByReport; // in the trash, detection is no cause
+  return awaitsModerator(item) && !item.moderation.held_by_report; // in the trash, detection is no cause
 }
+
+/**
+ * Whether a photo has only its original. Visitors then get no picture, so a dismissal need not wait for one.
+ * @param {Api.ReviewItem} item
+ */
+export const lacksRenditions = ({ pictures }) => Object.keys(pictures).every((name) => name === "original");
 
 /**
  * What a dismissal closes, as a key of the texts `review.dismiss` and `review.done.dismissed`.

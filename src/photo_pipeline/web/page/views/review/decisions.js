@@ -6,13 +6,14 @@ import { h, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
-import { button, emptyView, go, linkButton, openDialog, toast } from "../../parts/ui.js";
+import { button, emptyView, go, linkButton, loadingView, openDialog, toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { ownerText } from "../../service/owners.js";
 import { readItems } from "../../service/pages.js";
-import { held, isRejected } from "../../service/photos.js";
+import { isRejected } from "../../service/photos.js";
 import { may, userName } from "../../service/session.js";
 import { decisionsUrl, decisionText, fileNotices } from "./facts.js";
+import { hasAppeal, undoneText } from "./outcome.js";
 import { openPreserveDialog, originalLink } from "./preservation.js";
 import { confirmRejection, undoRejections } from "./rejections.js";
 import { statementNode } from "./reports.js";
@@ -87,7 +88,7 @@ function DecisionList({ filters, reload }) {
   }
 
   const problem = error && problemNode("review", error, readMore);
-  if (!entries) return problem;
+  if (!entries) return problem ?? loadingView();
   // New decisions wait behind a button, because no row may move under the pointer.
   const shown = new Set(entries.map(keyOf));
   const isMissing = (entry) => !shown.has(keyOf(entry)) && (!cursor || isLater(entry, entries.at(-1)));
@@ -144,7 +145,7 @@ function Decision({ entry, hasEnded, filters, replace, reload }) {
   async function undoDecision() {
     if (isUndoing) return;
     setUndoing(true);
-    const text = await undoneText(photo);
+    const text = await undo(photo);
     if (text) setUndoResult(text);
     else reload(); // the decision may have changed
   }
@@ -178,7 +179,8 @@ function Decision({ entry, hasEnded, filters, replace, reload }) {
       reason && h("p", { class: "soft" }, reason),
       statementNode(statement),
       fileNotices(photo),
-      isReported && h("p", { class: "file-notice" }, t("review.log.reported")),
+      isReported &&
+        h("p", { class: "file-notice" }, t(hasAppeal(photo) ? "review.log.appealed" : "review.log.reported")),
       ![filters.by, ANONYMOUS].includes(decision.by) &&
         h(
           "a",
@@ -231,21 +233,13 @@ function reveal(photo) {
 }
 
 /** Undo the decision about *photo*, and return what has become of it; null if the API has refused. */
-async function undoneText(photo) {
+async function undo(photo) {
   const wasRejected = isRejected(photo);
-  const [undone] = (await (wasRejected ? undoRejections([photo]) : withdraw([photo]))) ?? [];
-  if (!undone) return null;
-  const text = t(`review.log.${undoResultOf(undone, wasRejected)}`);
+  const undone = await (wasRejected ? undoRejections([photo]) : withdraw([photo]));
+  if (!undone?.length) return null;
+  const text = undoneText(undone);
   if (!wasRejected) toast(text); // a rejection has its own toast
   return text;
-}
-
-/** What an undo has made of *photo*, as a key of the texts `review.log`. */
-function undoResultOf(photo, wasRejected) {
-  if (photo.status === "deleted") return "staysInTrash";
-  if (isRejected(photo)) return "rejectedAgain";
-  if (held(photo)) return "waitsAgain";
-  return wasRejected ? "published" : "staysReleased";
 }
 
 function LargestPicture({ photo }) {

@@ -289,8 +289,8 @@ const decisionLine = (one) => h("li", {}, decisionText(one), one.reason && `: ${
 export const moderatorName = (by) => (by === ANONYMOUS ? t("review.somebody") : by);
 
 /** "Rejected by ada, 24 Dec, 14:05". */
-export const decisionText = ({ verdict, by, at }) =>
-  t(`review.told.${verdict}`, {
+export const decisionText = ({ verdict, by, at, is_undo: isUndo = false }) =>
+  t(`review.told.${isUndo ? "undecided" : verdict}`, {
     name: moderatorName(by),
     day: shortDay(at),
     time: clock(at),

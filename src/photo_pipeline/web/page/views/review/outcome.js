@@ -1,6 +1,8 @@
-// What a rejection has done besides its verdict, according to the API's response.
+// What a rejection has done besides its verdict, and what an undo has done, according to the API's response.
 
 import { t } from "../../parts/text.js";
+import { visibilityTexts } from "../../parts/visibility.js";
+import { awaitsModerator, isRejected } from "../../service/photos.js";
 import { preservedText } from "./preservation.js";
 import { hasIgnored } from "./verdicts.js";
 
@@ -26,4 +28,28 @@ export function sideEffects(body, documents) {
     notPreserved.length > 0 && t("review.outcome.notPreserved", { n: notPreserved.length }),
     body.preserve_until && documents.length > notPreserved.length && preservedText(body.preserve_until),
   );
+}
+
+/**
+ * What an undo has made of a photo, as a key of the texts `review.undone`; null if moderation has no say any more.
+ * @param {Api.StatusDocument} photo
+ */
+function stateAfterUndo(photo) {
+  if (photo.status === "deleted") return "inTrash";
+  if (isRejected(photo)) return hasAppeal(photo) ? "appealed" : "rejected";
+  return awaitsModerator(photo) ? "waiting" : null;
+}
+
+export const hasAppeal = ({ reports = [] }) => reports.some(({ kind }) => kind === "appeal");
+
+/**
+ * What has become of photos whose decisions were undone.
+ * @param {Api.StatusDocument[]} documents
+ */
+export function undoneText(documents) {
+  const texts = [...Map.groupBy(documents, stateAfterUndo)].flatMap(([state, photos]) =>
+    state ? t(`review.undone.${state}`, { n: photos.length }) : visibilityTexts(photos),
+  );
+  const reported = documents.filter((photo) => photo.report_count > 0 && !stateAfterUndo(photo)).length;
+  return sentences(...texts, reported > 0 && t("review.undone.reported", { n: reported }));
 }

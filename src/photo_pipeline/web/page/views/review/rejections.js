@@ -1,14 +1,15 @@
 // Reject photos outside of the review queue, and confirm or undo rejections.
 
-import { sendEach } from "../../parts/send-each.js";
-import { reason, t } from "../../parts/text.js";
+import { reason } from "../../parts/messages.js";
+import { retryAction, sendEach } from "../../parts/send-each.js";
+import { t } from "../../parts/text.js";
 import { toast } from "../../parts/ui.js";
 import { fetchJson } from "../../service/api.js";
 import { now } from "../../service/clock.js";
 import { latestDeletion } from "../../service/deletion.js";
-import { held, isRejected, merge, refresh } from "../../service/photos.js";
+import { isRejected, merge, refresh } from "../../service/photos.js";
 import { may, userName } from "../../service/session.js";
-import { hasBlocked, sentences, sideEffects } from "./outcome.js";
+import { hasBlocked, sentences, sideEffects, undoneText } from "./outcome.js";
 import { openRejectDialog } from "./reject-dialog.js";
 import { ANONYMOUS, forget, hasIgnored, postVerdict } from "./verdicts.js";
 
@@ -125,20 +126,8 @@ export async function undoRejections(photos) {
     forget(document);
     return document;
   });
-  const living = done.filter(({ status }) => status !== "deleted");
-  const inTrash = done.length - living.length;
-  const rejected = living.filter(isRejected).length;
-  const waiting = living.filter(held).length - rejected;
-  const published = living.length - rejected - waiting;
-  toast(
-    sentences(
-      published > 0 && t("review.rejection.undone", { n: published }),
-      inTrash > 0 && t("review.rejection.undoneInTrash", { n: inTrash }),
-      rejected > 0 && t("review.rejection.restored", { n: rejected }),
-      waiting > 0 && t("review.again", { n: waiting }),
-      failures("review.rejection.notUndone", errors),
-    ),
-  );
+  const message = sentences(undoneText(done), failures("review.rejection.notUndone", errors));
+  toast(message, retryAction(errors, undoRejections));
   return done;
 }
 

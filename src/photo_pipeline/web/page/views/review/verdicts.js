@@ -49,7 +49,7 @@ export function undo() {
 
 /** Undo the decisions on *items* of the queue. The toast replaces an earlier one, which may still offer this undo. */
 export function returnToQueue(items) {
-  toast(t("review.again", { n: items.length }));
+  toast(t("review.undone.waiting", { n: items.length }));
   return withdraw(items);
 }
 

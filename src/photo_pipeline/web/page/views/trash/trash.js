@@ -5,7 +5,7 @@ import { h, useRef, useState } from "../../parts/preact.js";
 import { problemNode } from "../../parts/problem.js";
 import { t } from "../../parts/text.js";
 import { useTitle } from "../../parts/title.js";
-import { button } from "../../parts/ui.js";
+import { button, loadingView } from "../../parts/ui.js";
 import { listen } from "../../service/photos.js";
 import { batched } from "../../service/reads.js";
 import { trashMs } from "../../service/session.js";
@@ -34,7 +34,7 @@ export function TrashView({ query }) {
 
   function content() {
     if (error) return problemNode("photos", error, read);
-    if (!found) return null;
+    if (!found) return loadingView();
     if (!found.items.length) return h("p", { class: "none", role: "status" }, nothingFoundText(terms));
     return [
       h(TrashList, { found, terms, read, checked, setChecked }),

@@ -1,6 +1,7 @@
 // Alt texts for many photos: a thumbnail and a field for each, saved when the field is left.
 
 import { useMount } from "../../../parts/hooks.js";
+import { savedText } from "../../../parts/messages.js";
 import { h, useRef, useState } from "../../../parts/preact.js";
 import { rivalChoice, rivalStatus } from "../../../parts/rival-text.js";
 import { t } from "../../../parts/text.js";
@@ -48,7 +49,7 @@ function AltTextRow({ photo }) {
 
   function showSaved(response) {
     stored.current = response;
-    setStatus(draftOf(photo.id, NAME) === undefined ? t("photo.saved") : null);
+    setStatus(draftOf(photo.id, NAME) === undefined ? savedText(response) : null);
   }
 
   async function save() {

@@ -1,5 +1,6 @@
 // Add keywords to the selected photos, and set their creator and copyright.
 
+import { isHeldByEdit } from "../../../parts/messages.js";
 import { h } from "../../../parts/preact.js";
 import { sendEach } from "../../../parts/send-each.js";
 import { t } from "../../../parts/text.js";
@@ -60,8 +61,10 @@ const field = (name) =>
 async function saveAll(photos, values, failed) {
   const { done, errors, skipped } = await sendEach(photos, t("gallery.credit.progress"), ({ id }) => save(id, values));
   const reasons = new Map([...errors].map(([photo, error]) => [photo, error.message]));
+  const held = done.filter(isHeldByEdit).length;
   const sentences = [
     done.length > 0 && t("gallery.credit.done", { n: done.length }),
+    held > 0 && t("gallery.credit.held", { n: held }),
     errors.size > 0 && t("gallery.credit.failed", { n: errors.size, reason: [...reasons.values()][0] }),
     skipped.length > 0 && t("gallery.credit.skipped", { n: skipped.length }),
   ];
@@ -71,8 +74,11 @@ async function saveAll(photos, values, failed) {
   return errors.values();
 }
 
-const patch = async (id, body, revision) =>
-  merge(await fetchJson(`/photos/${id}`, { method: "PATCH", body, revision }));
+async function patch(id, body, revision) {
+  const document = await fetchJson(`/photos/${id}`, { method: "PATCH", body, revision });
+  merge(document);
+  return document;
+}
 
 /** The API replaces all keywords, so read them first. If-Match protects those that somebody adds in between. */
 async function save(id, values, attempt = 1) {

@@ -8,7 +8,7 @@ import { pressedAt } from "../../../parts/press.js";
 import { problemNode } from "../../../parts/problem.js";
 import { keyName, t } from "../../../parts/text.js";
 import { useTitle } from "../../../parts/title.js";
-import { button, classes, emptyView, icon, keyHint, linkButton, toast } from "../../../parts/ui.js";
+import { button, classes, emptyView, icon, keyHint, linkButton, loadingView, toast } from "../../../parts/ui.js";
 import { oneAtATime } from "../../../service/reads.js";
 import { causeFilter } from "../reports.js";
 import { tabs, undoText } from "../tabs.js";
@@ -94,7 +94,7 @@ export function SeveralView({ query }) {
 
   function content() {
     if (state.error) return problemNode("review", state.error, read);
-    if (!state.isRead) return null;
+    if (!state.isRead) return loadingView();
     const filter = causeFilter("#/review/several", ["detection", "report"], cause);
     const header = h("header", {}, tabs("several", cause), filter);
     const n = state.entries.length;

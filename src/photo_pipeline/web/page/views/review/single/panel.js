@@ -4,7 +4,7 @@ import { h, useLayoutEffect, useRef } from "../../../parts/preact.js";
 import { t } from "../../../parts/text.js";
 import { button, emptyView, icon, keyHint, linkButton } from "../../../parts/ui.js";
 import { approveForm } from "../approve-form.js";
-import { dismissedKind, isApprovable, isDismissible } from "../choices.js";
+import { dismissedKind, isApprovable, isDismissible, lacksRenditions } from "../choices.js";
 import { isCoverable, originalNotice } from "../covering.js";
 import { facts, watermark, why, writtenTexts } from "../facts.js";
 import { sentences } from "../outcome.js";
@@ -37,7 +37,8 @@ export function Panel({ state, picture, actions, shortcuts }) {
 
   function choice(name, iconName, key, kind, text = t(`review.${name}`)) {
     const hasNoPicture = picture.broken || awaitsCover(item);
-    const isPossible = hasNoPicture ? name === "reject" : !state.unveiled || picture.ready;
+    const needsNoPicture = name === "reject" || (name === "dismiss" && picture.broken && lacksRenditions(item));
+    const isPossible = hasNoPicture ? needsNoPicture : !state.unveiled || picture.ready;
     return h(
       "button",
       { type: "button", class: kind, "data-name": name, "aria-disabled": !isPossible, onClick: actions[name] },

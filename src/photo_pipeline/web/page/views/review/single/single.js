@@ -6,11 +6,11 @@ import { h, useLayoutEffect, useMemo, useRef } from "../../../parts/preact.js";
 import { problemNode } from "../../../parts/problem.js";
 import { t } from "../../../parts/text.js";
 import { useTitle } from "../../../parts/title.js";
-import { toast } from "../../../parts/ui.js";
+import { loadingView, toast } from "../../../parts/ui.js";
 import { confirmDiscard, hasUnsavedWork } from "../../../parts/unsaved-work.js";
 import { isRejected } from "../../../service/photos.js";
 import { oneAtATime } from "../../../service/reads.js";
-import { dismissedKind, isApprovable, isDismissible } from "../choices.js";
+import { dismissedKind, isApprovable, isDismissible, lacksRenditions } from "../choices.js";
 import { coverItem, isCoverable } from "../covering.js";
 import { hasBlocked, sentences, sideEffects } from "../outcome.js";
 import { openRejectDialog } from "../reject-dialog.js";
@@ -107,15 +107,17 @@ export function SingleView({ query, id }) {
 
   function approve(event) {
     if (state.form || !item) return false;
+    if (!isApprovable(item)) return dismiss(event);
     if (!state.unveiled) return unveil();
-    if (picture.judged(event)) settle({ verdict: isApprovable(item) ? "approve" : "dismiss" });
+    if (picture.judged(event)) settle({ verdict: "approve" });
     return true;
   }
 
   function dismiss(event) {
     if (state.form || !item || !isDismissible(item)) return false;
-    if (!state.unveiled) return unveil();
-    if (picture.judged(event)) settle({ verdict: "dismiss" });
+    const hasNothingToShow = picture.broken && lacksRenditions(item);
+    if (!state.unveiled && !hasNothingToShow) return unveil();
+    if (hasNothingToShow ? event.detail < 2 : picture.judged(event)) settle({ verdict: "dismiss" });
     return true;
   }
 
@@ -243,7 +245,7 @@ export function SingleView({ query, id }) {
 
   function content() {
     if (state.error) return problemNode("review", state.error, read);
-    if (!item) return state.isRead && emptyQueue(cause, undoDecision);
+    if (!item) return state.isRead ? emptyQueue(cause, undoDecision) : loadingView();
     return [viewer(item, picture, state.unveiled, unveil), h(Panel, { state, picture, actions, shortcuts })];
   }
 
