@@ -36,6 +36,7 @@ PLAIN = picture((640, 400))  # it has one colour, so any other is the watermark
 MIN_WATERMARK_CONTRAST = 30
 SENTENCES = ("a plain teal surface", "something green and blue")
 OWNERS = ("ada", "grace")
+LICENCE = "https://example.com/terms"
 SEARCHES = (
     "",
     "public=false&order=oldest",
@@ -46,10 +47,14 @@ SEARCHES = (
     "public=true",
     "public=false",
     "creator=Ana&public=true",
+    "order=published",
+    "creator=Ana&order=published",
+    f"licence={LICENCE}&orientation=landscape",
 )
 CHANGES: dict[str, list[Any]] = {
     "keywords": [["portfolio"], []],
     "creator": ["Ana", "Bob"],
+    "licence": [LICENCE, None],
     "private": [True, False],
 }
 MAX_PHOTOS = 16  # the gallery has tiles only near the viewport
@@ -64,7 +69,8 @@ SCREEN = """() => {
     locked: ids(".gallery a.tile:has(.badge)"),
     selected: number(".selection:not([hidden]) [role=status]"),
     checked: ids(".gallery li.selected a.tile").length,
-    count: number(location.hash.match(/q=|creator=|public=/) ? ".day h2" : ".summary .total"),
+    count: location.hash.endsWith("?order=published") ? ids(".gallery a.tile").length
+      : number(location.hash.includes("=") ? ".day h2" : ".summary .total"),
   };
 }"""
 

@@ -16,6 +16,7 @@ type KeptField =
   | "origin"
   | "created_at"
   | "taken_at"
+  | "published_at"
   | "placeholder"
   | "picture_version"
   | "moderation"

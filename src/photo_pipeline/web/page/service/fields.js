@@ -45,7 +45,7 @@ function parseObject(text) {
 
 /** The text for the field *name* of a status document. */
 export function fieldText(photo, name) {
-  const value = photo[name];
+  const value = photo[name] ?? photo.details?.[name];
   if (!value) return "";
   if (name === "keywords") return joinKeywords(value);
   if (name === "taken_at") return value.replace(/T00:00:00$/, "").replace("T", " "); // a bare midnight is a whole day

@@ -1,4 +1,4 @@
-// The list of photos that a search finds, by upload time or by date taken, read page by page and kept up to date.
+// The list of photos that a search finds, in one of the API's orders, read page by page and kept up to date.
 // There is one list at a time. It outlives its view, and follows every change until another search replaces it.
 
 import { fetchJson, onKeyNeeded } from "./api.js";
@@ -55,9 +55,14 @@ export function forgetList() {
   current = undefined;
 }
 
+/** The field by which each order sorts and groups photos, unless that is the time of their upload. */
+const DATE_FIELDS = { taken: "taken_at", published: "published_at" };
+
+const publishedKey = (photo) => `${new Date(photo.published_at).toISOString()} ${photo.order}`;
 /** The sort key by date taken. The space puts photos without a date last. */
 const takenKey = (photo) => `${photo.taken_at ?? ""} ${photo.id ?? photo.order}`;
 const takenKeyOfCursor = (cursor) => cursor.replace("p", "+").replace("_", " ");
+const SORT_KEYS = { created_at: ({ order }) => order, taken_at: takenKey, published_at: publishedKey };
 
 export class List {
   /** @type {Photo[]} */
@@ -67,13 +72,15 @@ export class List {
   counted = () => {}; // is called when `total` has changed
   error = null;
   url; // of the view that showed this list last
-  byTaken; // such a list is only read from its start, so its one gap is at the end
+  /** @type {"created_at" | "taken_at" | "published_at"} */
+  dateField;
   #query;
   #filters;
   #reading = null;
   #listed = new Set();
   #beyond = new Set(); // photos that match, but that the pages have not reached
   #dates = new Map(); // photo: the date taken by which it was sorted
+  #lastPublished = Infinity; // how far the order `published` has been read
   #membership;
   #hasPage = false;
   #mayHaveMissed = false; // changes before the stream began
@@ -85,7 +92,7 @@ export class List {
     this.#filters = filters;
     this.#membership = new Membership(query, filters);
     this.#oldestFirst = query.get("order") === "oldest";
-    this.byTaken = query.get("order") === "taken";
+    this.dateField = DATE_FIELDS[query.get("order")] ?? "created_at";
     this.#everything = filters.every(({ kind }) => kind === "order");
     if (this.#everything) this.#place([...unsent]);
   }
@@ -94,9 +101,22 @@ export class List {
     return this.#query.toString();
   }
 
-  /** The search terms, as jobs take them. */
+  get byTaken() {
+    return this.dateField === "taken_at";
+  }
+
+  get byPublished() {
+    return this.dateField === "published_at";
+  }
+
+  /** Whether the list can be read from any photo. Otherwise it is read from its start, and its one gap is at the end. */
+  get byUpload() {
+    return this.dateField === "created_at";
+  }
+
+  /** The search terms. The order `published` is among them, because it omits photos, but no job takes it. */
   get terms() {
-    const names = [...new Set(this.#query.keys())].filter((name) => name !== "order");
+    const names = [...new Set(this.#query.keys())].filter((name) => name !== "order" || this.byPublished);
     const value = (name) => (this.#query.getAll(name).length > 1 ? this.#query.getAll(name) : this.#query.get(name));
     return Object.fromEntries(names.map((name) => [name, value(name)]));
   }
@@ -118,6 +138,7 @@ export class List {
   covers(photo) {
     const { order } = photo;
     if (this.byTaken) return this.gaps.every(({ above }) => above && takenKey(photo) >= takenKeyOfCursor(above));
+    if (this.byPublished) return this.complete || Date.parse(photo.published_at) >= this.#lastPublished;
     if (this.#oldestFirst) return this.gaps.every(({ above }) => above && order <= above);
     return this.gaps.every(({ above, below }) => order >= (above ?? "") || (below && order < below));
   }
@@ -150,7 +171,7 @@ export class List {
   async readUpTo(photo) {
     if (!this.#hasPage) await this.more();
     if (this.error) return;
-    if (!this.byTaken && !this.#oldestFirst) return this.reach(idAfter(photo.order, 1n));
+    if (this.byUpload && !this.#oldestFirst) return this.reach(idAfter(photo.order, 1n));
     while (!this.error && !this.covers(photo)) await this.more();
   }
 
@@ -160,6 +181,7 @@ export class List {
     const [{ items, next_cursor: next }] = await Promise.all([fetchJson(`/photos?${query}`), ready]);
     if (!gap.above && next && this.#filters.length) this.#count();
     gap.above = next;
+    if (items.length) this.#lastPublished = Date.parse(items.at(-1).published_at);
     if (!next || next <= gap.below) this.#close(gap);
     this.#take(items);
   }
@@ -231,7 +253,7 @@ export class List {
   }
 
   #sort(photos) {
-    const key = this.byTaken ? takenKey : ({ order }) => order;
+    const key = SORT_KEYS[this.dateField];
     // Only the service knows the fractions of a second, so a burst stays in the order in which it arrived.
     const isBurst = (a, b) =>
       this.byTaken && a.taken_at && a.taken_at === b.taken_at && !a.taken_at.endsWith("T00:00:00");

@@ -31,7 +31,7 @@ async function read(kind, url) {
 export const isDescriptionSearchOff = () => retryAt.about > 0;
 
 /** The photos that show what the last words of `q` describe, and match all other search terms. */
-export async function bestMatches({ q, ...terms }, limit) {
+export async function bestMatches({ q, order: _order, ...terms }, limit) {
   const chips = [q].flat();
   const last = chips.findLastIndex((chip) => splitQuery(chip).words.length > 0);
   if (last < 0) return NONE;

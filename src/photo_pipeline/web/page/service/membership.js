@@ -97,6 +97,7 @@ export class Membership {
   #fits(photo) {
     return this.#filters.every(({ kind, value }) => {
       if (isVisibility({ kind, value })) return String(photo.public) === value;
+      if (kind === "order") return value !== "published" || Boolean(photo.published_at);
       if (kind === "status") return value === "work" ? inProgress(photo) : photo.status === value;
       return kind !== "stage" || (photo.stage === value && photo.status !== "done");
     });

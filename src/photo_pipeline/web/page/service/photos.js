@@ -104,6 +104,7 @@ const KEPT = [
   "origin",
   "created_at",
   "taken_at",
+  "published_at",
   "placeholder",
   "picture_version",
   "moderation",

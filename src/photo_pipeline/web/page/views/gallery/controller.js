@@ -56,7 +56,7 @@ export class GalleryController {
     list.counted = () => this.#isShown && !this.#state.heldBack && this.#lay();
     const { position, save } = positionOf(list.url);
     if (position) this.#restore(position);
-    else if (start && !list.byTaken) this.reach(timeBefore(start.value), start.value);
+    else if (start && list.byUpload) this.reach(timeBefore(start.value), start.value);
 
     const resized = new ResizeObserver(() => this.#resized());
     const scrolled = () => this.#scrolled();
@@ -136,7 +136,7 @@ export class GalleryController {
     this.root.current.classList.toggle("long", state.isLong); // at once, because it changes the width
     const found = !state.byDay && foundTitle(laid, state.list);
     const width = this.gallery.current.clientWidth || this.root.current.clientWidth;
-    this.grid.lay(layOut(laid, { found, width, now: now(), unfolded, byTaken: state.list.byTaken }), anchor);
+    this.grid.lay(layOut(laid, { found, width, now: now(), unfolded, dateField: state.list.dateField }), anchor);
     this.#prefetch();
     this.#markDay();
     this.#showSelection();
@@ -179,7 +179,7 @@ export class GalleryController {
   #markDay() {
     const state = this.#state;
     const anchor = this.grid.anchor();
-    const seenDay = anchor ? dayOfPhoto(anchor.photo, state.list.byTaken) : null;
+    const seenDay = anchor ? dayOfPhoto(anchor.photo, state.list.dateField) : null;
     if (seenDay === state.seenDay) return;
     state.seenDay = seenDay;
     this.#changed();

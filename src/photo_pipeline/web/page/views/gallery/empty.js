@@ -36,8 +36,11 @@ export function nothingYet() {
   );
 }
 
-export const nothingFound = (filters) =>
-  filters.every(({ kind }) => kind === "order") ? nothingYet() : h(NoResult, { filters });
+export function nothingFound(filters) {
+  if (filters.some(({ kind }) => kind !== "order")) return h(NoResult, { filters });
+  const isFeed = filters.some(({ value }) => value === "published");
+  return isFeed ? h("div", { class: "empty" }, h("h2", {}, t("gallery.nonePublished"))) : nothingYet();
+}
 
 const SHAPES = [1.5, 0.7, 1.3, 1.8, 1, 1.5, 1.3, 0.7, 1.5, 1.8, 1, 1.3];
 export const skeleton = () =>

@@ -84,7 +84,7 @@ function order(filters) {
       "aria-label": t("search.order"),
       onChange: ({ target: { value } }) => open(value === "newest" ? others : [...others, { kind: "order", value }]),
     },
-    ["newest", "oldest", "taken"].map(option),
+    ["newest", "oldest", "taken", "published"].map(option),
   );
 }
 

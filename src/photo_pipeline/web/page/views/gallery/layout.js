@@ -24,14 +24,15 @@ export const waits = (photo) => inProgress(photo) && !photo.renditions.length &&
  * Of many photos that wait, only some rows have cells, unless they are *unfolded*: `folds` say how many have none.
  * @param {Photo[]} photos
  */
-export function layOut(photos, { found, width, now, unfolded, byTaken = false }) {
+export function layOut(photos, { found, width, now, unfolded, dateField = "created_at" }) {
+  const byTaken = dateField === "taken_at";
   const sections =
-    found && photos.length ? [{ name: found, date: byTaken ? "" : span(photos, now), photos, found }] : [];
+    found && photos.length ? [{ name: found, date: byTaken ? "" : span(photos, dateField, now), photos, found }] : [];
   const days = new Map(); // each is formatted once: formatting a date takes longer than all the rest
   for (const photo of found ? [] : photos) {
-    const key = dayOfPhoto(photo, byTaken);
+    const key = dayOfPhoto(photo, dateField);
     if (!days.has(key)) {
-      days.set(key, { ...(byTaken ? takenDay(key) : day(photo.created_at, now)), photos: [] });
+      days.set(key, { ...(byTaken ? takenDay(key) : day(photo[dateField], now)), photos: [] });
       sections.push(days.get(key));
     }
     days.get(key).photos.push(photo);
@@ -53,9 +54,9 @@ export const foundTitle = (photos, { complete, total }) =>
     ? t("common.photos", { n: complete ? photos.length : Math.max(photos.length, total) })
     : t("gallery.moreThan", { n: photos.length });
 
-function span(photos, now) {
-  const ends = [photos[0], photos.at(-1)].sort((a, b) => (a.order < b.order ? 1 : -1));
-  const [last, first] = ends.map((photo) => day(photo.created_at, now));
+function span(photos, dateField, now) {
+  const ends = [photos[0], photos.at(-1)].map((photo) => Date.parse(photo[dateField]));
+  const [first, last] = [Math.min(...ends), Math.max(...ends)].map((at) => day(at, now));
   return last.name === first.name ? last.name : t("gallery.span", { first: first.name, last: last.name });
 }
 

@@ -1,5 +1,6 @@
 // Search filters. Kinds and values are those of the API, except that days are local.
 
+import { COMMON_LICENCES, licenceName } from "../../parts/licence.js";
 import { failure, stageName } from "../../parts/messages.js";
 import { h } from "../../parts/preact.js";
 import { format, labelName, t } from "../../parts/text.js";
@@ -29,10 +30,11 @@ export const swatch = ({ kind, value }) =>
 const KINDS = [
   ...["q", "folder", "from", "to", "preset", "outdated", "status", "stage", "faces", "color", "label", "source"],
   ...["alt_text", "batch", "error", "fingerprint", "id", "order", "cursor"],
-  ...["owner", "creator", "taken_from", "taken_to", "public", "hidden_by_job"],
+  ...["owner", "creator", "taken_from", "taken_to", "public", "hidden_by_job", "licence", "orientation"],
 ];
 const METADATA = "metadata.";
 const FACES = 3; // more are rare
+const ORIENTATIONS = ["landscape", "portrait", "square"];
 
 const stages = () => [...new Set(presets().flatMap((preset) => Object.keys(preset.stages)))];
 
@@ -42,9 +44,9 @@ export function dayValue(date, later = 0) {
   return [at.getFullYear(), at.getMonth() + 1, at.getDate()].map((part) => String(part).padStart(2, "0")).join("-");
 }
 
-/** The local day on which a photo was uploaded or taken, such as 2026-12-24; "" if it has no date taken. */
-export const dayOfPhoto = (photo, byTaken) =>
-  byTaken ? (photo.taken_at?.slice(0, 10) ?? "") : dayValue(new Date(photo.created_at));
+/** The local day of a photo's *dateField*, such as 2026-12-24; "" if it has no date taken. */
+export const dayOfPhoto = (photo, dateField) =>
+  dateField === "taken_at" ? (photo.taken_at?.slice(0, 10) ?? "") : dayValue(new Date(photo[dateField]));
 
 const today = () => dayValue(new Date(now()));
 const daysAgo = (days) => dayValue(new Date(now()), -days);
@@ -101,6 +103,8 @@ export const commonFilters = (filters) => ({
     { kind: "source", value: "ai", text: t("photo.ai") },
     { kind: "alt_text", value: "missing", text: t("search.noAltText") },
   ],
+  licence: COMMON_LICENCES.map((value) => ({ kind: "licence", value, text: textOf("licence", value) })),
+  orientation: ORIENTATIONS.map((value) => ({ kind: "orientation", value, text: textOf("orientation", value) })),
   colours: Object.keys(COLOURS).map((value) => ({ kind: "color", value, text: textOf("color", value) })),
 });
 
@@ -139,6 +143,8 @@ const TEXTS = {
   preset: (name) => t("search.withPreset", { name }),
   color: (name) => (name in COLOURS ? t(`search.colours.${name}`) : name),
   label: labelName,
+  licence: licenceName,
+  orientation: (name) => (ORIENTATIONS.includes(name) ? t(`search.orientations.${name}`) : name),
   batch: (batch) => t("search.batch", { batch }),
   hidden_by_job: (id) => t("search.hiddenByJob", { id }),
   error: (code) => failure(code).title,

@@ -26,7 +26,7 @@ export function listedNeighbours(id) {
   const at = all.findIndex((photo) => photo.id === id);
   if (at < 0) return undefined;
   const [newer, photo, older] = [all[at - 1] ?? null, all[at], all[at + 1] ?? null];
-  if (list.byTaken) return [newer, older ?? (list.complete ? null : undefined)];
+  if (!list.byUpload) return [newer, older ?? (list.complete ? null : undefined)];
   // Between the parts of a list that were read, there may be more photos.
   const beyond = list.gaps.some(({ below }) => below && below >= photo.order && !(newer && below > newer.order));
   const before = list.gaps.some(({ above }) => above && above <= photo.order && !(older && above < older.order));
@@ -36,7 +36,7 @@ export function listedNeighbours(id) {
 /** Return the newer and the older photo, null if there is none. */
 export async function readNeighbours(id) {
   const known = listedNeighbours(id);
-  if (known && currentList().byTaken) {
+  if (known && !currentList().byUpload) {
     if (known[1] === undefined) await currentList().more();
     return (listedNeighbours(id) ?? known).map((photo) => photo ?? null);
   }

@@ -2,6 +2,7 @@
 
 import { Fold } from "../../parts/fold.js";
 import { useMount } from "../../parts/hooks.js";
+import { licenceChips, licenceLink } from "../../parts/licence.js";
 import { savedText } from "../../parts/messages.js";
 import { h, useLayoutEffect, useRef, useState } from "../../parts/preact.js";
 import { rivalChoice, rivalStatus } from "../../parts/rival-text.js";
@@ -14,7 +15,10 @@ import { isFixed, mayEdit } from "../../service/session.js";
 
 const MAX_LENGTH = 1000; // characters: the API's limit
 const MAX_LENGTHS = { keywords: 5000, metadata: 100_000 };
-const FIELDS = ["alt_text", "title", "headline", "caption", "keywords", "creator", "copyright", "taken_at"];
+const FIELDS = [
+  ...["alt_text", "title", "headline", "caption", "keywords"],
+  ...["creator", "credit", "copyright", "licence", "usage_terms", "taken_at"],
+];
 
 /** @typedef {{isEditing: boolean, setEditing(on: boolean): void, editTexts(): void}} Editing */
 
@@ -50,12 +54,16 @@ export function textSection(photo, saved, editing) {
 function textRow(photo, name) {
   let text = fieldText(photo, name);
   if (name === "creator") text = photo.creator.split("; ").map((one, n) => [n > 0 && "; ", creatorLink(one)]);
+  if (name === "licence") text = [licenceLink(text), " · ", sameLicenceLink(text)];
   if (name === "taken_at") text = h("time", { datetime: photo.taken_at }, takenText(photo.taken_at));
   return [h("dt", {}, t(`photo.texts.${name}.name`)), h("dd", {}, h("bdi", {}, text))];
 }
 
 const creatorLink = (name) =>
   h("a", { href: galleryUrl([{ kind: "creator", value: name }]), title: t("photo.photosBy", { name }) }, name);
+
+const sameLicenceLink = (value) =>
+  h("a", { class: "soft", href: galleryUrl([{ kind: "licence", value }]) }, t("photo.sameLicence"));
 
 /** The local time of the shot, whatever the browser's time zone. A bare midnight stands for a whole day. */
 function takenText(takenAt) {
@@ -117,11 +125,15 @@ function TextField({ photo, name, saved }) {
     setStatus("");
   }
 
-  function onInput() {
-    const text = input.current.value;
+  function change(text) {
     keepDraft(photo, name, text);
     show(text);
     setInvalid(null);
+  }
+
+  function choose(text) {
+    change(text);
+    save();
   }
 
   function onKeyDown(event) {
@@ -149,11 +161,12 @@ function TextField({ photo, name, saved }) {
       "aria-describedby": `state-${name}`,
       "aria-invalid": isInvalid,
       placeholder: isFixed(name) ? undefined : t(`photo.texts.${name}.help`),
-      onInput,
+      onInput: () => change(input.current.value),
       onFocus: () => fitHeight(input.current), // a folded field had no height to measure
       onBlur: save,
       onKeyDown,
     }),
+    name === "licence" && !isFixed(name) && licenceChips(choose),
     rivalChoice(id, name, input, { save, show }),
   );
 }

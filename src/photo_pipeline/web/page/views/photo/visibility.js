@@ -2,7 +2,7 @@
 
 import { h } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
-import { button, icon } from "../../parts/ui.js";
+import { button, dayAndTime, icon } from "../../parts/ui.js";
 import { maySetPrivate, setPrivate, showToGuests } from "../../parts/visibility.js";
 import { tokenOwner } from "../../service/session.js";
 import { isPublicOnceReady, mayBeCached, whyNotPublic } from "../../service/visibility.js";
@@ -39,6 +39,7 @@ export function visibility(photo) {
     h("h2", {}, icon(symbol), title),
     mayChange && button(t(photo.private ? "visibility.publish" : "visibility.hide"), { kind: "plain", onClick }),
     explanation && h("p", {}, explanation),
+    photo.published_at && h("p", {}, t("visibility.publishedAt", { time: dayAndTime(photo.published_at) })),
     isLocked && h("p", {}, t("visibility.locked")),
     photo.hidden_from_guests && h("p", {}, t("visibility.hiddenFromGuests"), " ", mayChange && guestsButton(photo)),
   );

@@ -116,7 +116,7 @@ export function actionRunner(controller, grid) {
       const photos = await chosen(name).finally(() => {
         isWaiting = false;
       });
-      if (!photos) return toast(t("gallery.deselectLimit", { limit: MAX_IDS }));
+      if (!photos) return toast(t("gallery.selectionLimit", { limit: MAX_IDS }));
       const n = selection.isEmpty ? photos.length : selection.size;
       if (!Array.isArray(photos) || photos.length) await handlers[name](photos, n);
     } catch (error) {

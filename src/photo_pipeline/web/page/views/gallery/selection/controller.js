@@ -67,11 +67,11 @@ export class SelectionController {
   async flipDay({ found, photos }, on) {
     if (found) return on ? this.selectEverything() : this.clear();
     const { list, selection } = this;
-    const day = dayOfPhoto(photos[0], list.byTaken);
-    const ofDay = () => list.photos.filter((photo) => dayOfPhoto(photo, list.byTaken) === day);
-    while (on && list.byTaken && !list.error && !list.complete && ofDay().includes(list.photos.at(-1)))
+    const day = dayOfPhoto(photos[0], list.dateField);
+    const ofDay = () => list.photos.filter((photo) => dayOfPhoto(photo, list.dateField) === day);
+    while (on && !list.byUpload && !list.error && !list.complete && ofDay().includes(list.photos.at(-1)))
       await list.more();
-    while (on && !list.byTaken && !list.error) {
+    while (on && list.byUpload && !list.error) {
       const all = ofDay();
       const [oldest, newest] = [all[0].order, all.at(-1).order].sort();
       const inside = (key) => key && key <= newest && key >= oldest;

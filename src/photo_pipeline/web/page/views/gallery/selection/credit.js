@@ -1,5 +1,6 @@
-// Add keywords to the selected photos, and set their creator and copyright.
+// Add keywords to the selected photos, and set their creator, credit, copyright and licence.
 
+import { licenceChips } from "../../../parts/licence.js";
 import { isHeldByEdit } from "../../../parts/messages.js";
 import { h } from "../../../parts/preact.js";
 import { sendEach } from "../../../parts/send-each.js";
@@ -15,7 +16,7 @@ import { isFixed } from "../../../service/session.js";
 const MAX_PHOTOS = 1000; // the browser sends requests for each photo
 const MAX_LENGTH = 1000; // characters: the API's limit
 const MAX_ATTEMPTS = 5;
-const NAMES = ["keywords", "creator", "copyright"];
+const NAMES = ["keywords", "creator", "credit", "copyright", "licence"];
 
 /** Ask for the values, and save them in *n* chosen photos (null if unknown). *failed* gets the reasons by photo. */
 export async function creditChosen(chosen, n, failed = (_reasons) => {}) {
@@ -31,6 +32,9 @@ export async function creditChosen(chosen, n, failed = (_reasons) => {}) {
     if (!values.length) return inputs[0].focus();
     submitDialog(dialog, () => saveAll(photos, Object.fromEntries(values), failed));
   }
+  function chooseLicence(url) {
+    dialog.querySelector("form").elements.licence.value = url;
+  }
   const dialog = openDialog(
     { class: "ask", "aria-labelledby": "credit-title", "aria-describedby": "credit-help" },
     h("h2", { id: "credit-title" }, t("gallery.credit.title", { n: photos.length })),
@@ -39,6 +43,7 @@ export async function creditChosen(chosen, n, failed = (_reasons) => {}) {
       "form",
       { onSubmit },
       NAMES.filter((name) => !isFixed(name)).map(field),
+      !isFixed("licence") && licenceChips(chooseLicence),
       h(
         "p",
         { class: "row" },
@@ -54,7 +59,14 @@ const field = (name) =>
     "label",
     { class: "stacked" },
     name === "keywords" ? t("gallery.credit.keywords") : t(`photo.texts.${name}.name`),
-    h("input", { type: "text", name, maxlength: MAX_LENGTH, dir: "auto", placeholder: t(`photo.texts.${name}.help`) }),
+    h("input", {
+      type: "text",
+      name,
+      maxlength: MAX_LENGTH,
+      dir: "auto",
+      pattern: name === "licence" ? " *https?://.+" : null,
+      placeholder: t(`photo.texts.${name}.help`),
+    }),
   );
 
 /** Resolve to the errors. */

@@ -128,12 +128,13 @@ export class Selection {
   });
 
   /**
-   * The selection as jobs and links take it: search terms only if nothing was deselected or added.
+   * The selection as jobs and links take it: search terms only if they find the same photos there.
    * Otherwise it names each photo, and is null if there are too many.
    */
   async chosen() {
     if (!this.everything) return [...this.photos];
-    if (!this.#without.size && !this.photos.size) return this.everything.terms;
+    const isWhole = !this.#without.size && !this.photos.size;
+    if (isWhole && !this.list.byPublished) return this.everything.terms;
     const found = await readChosen(this.everything.terms, { limit: MAX_IDS + this.#without.size + 1 });
     const selected = [...this.photos, ...found.filter((photo) => !this.#without.has(photo))];
     return selected.length > MAX_IDS ? null : selected;
