@@ -3,6 +3,7 @@
 import pytest
 
 from photo_pipeline.api.services.languages import label_names, languages
+from photo_pipeline.detectors.genres import MIN_MATCH
 from photo_pipeline.detectors.labels import GROUPS, NAMES
 from photo_pipeline.detectors.vocabulary import vocabulary
 from photo_pipeline.domain.values.search.label_names import LabelNames
@@ -13,7 +14,7 @@ from support.paths import ROOT
 PACKAGE = ROOT / "src" / "photo_pipeline"
 OBJECTS = (PACKAGE / "detectors" / "coco.txt").read_text("utf-8").splitlines()
 TAGS = [word.name for word in vocabulary()]
-KNOWN = {as_tag(name) for name in (*NAMES, *GROUPS, *OBJECTS, *TAGS)}
+KNOWN = {as_tag(name) for name in (*NAMES, *GROUPS, *OBJECTS, *TAGS, *MIN_MATCH)}
 
 SOME = LabelNames(
     {
@@ -69,6 +70,10 @@ def test_a_whole_name_also_means_its_label() -> None:
         ("gat",),
         ("minino",),
     ]
+
+
+def test_spanish_name_means_its_genre() -> None:
+    assert "wildlife" in label_names().meant_by("fauna salvaje")
 
 
 def test_names_in_one_language() -> None:
