@@ -32,6 +32,8 @@ export function licenceLink(url) {
 
 /** A button for each common licence, which calls *choose* with its URL. */
 export function licenceChips(choose) {
-  const chip = (url) => button(licenceName(url), { kind: "chip", onClick: () => choose(url) });
+  // Leaving the field would save it, and its status would move the button away from the pointer.
+  const onMouseDown = (event) => event.preventDefault();
+  const chip = (url) => button(licenceName(url), { kind: "chip", onMouseDown, onClick: () => choose(url) });
   return h("span", { class: "quick licences" }, COMMON_LICENCES.map(chip));
 }
