@@ -57,7 +57,7 @@ async def test_published_draft_leads_the_order_of_publication(
     await page.get_by_label("Sort order").select_option("Last published")
     await expect(page.locator(NAMES)).to_have_text(["public.jpg"])
 
-    await client.edit(draft, private=False)
+    await client.update(draft, private=False)
 
     await expect(page.locator(NAMES)).to_have_text(["draft.jpg", "public.jpg"])
     await page.get_by_role("link", name="draft.jpg").click()

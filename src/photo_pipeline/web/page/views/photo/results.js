@@ -66,15 +66,20 @@ function row(state, { name, status }) {
   const made = photo.renditions.filter(({ stage }) => stage === name);
   const missing = name === "detect" && status === "done" ? missingChecks(photo) : [];
   const result = status === "done" && [...findings(photo, name, made), ...missing].filter(Boolean).join(" · ");
-  const waitsForTurn = photo.waits_for && name === photo.stages[0].name;
   return h(
     "li",
     { key: name },
     icon(missing.length ? "alert" : (ICONS[status] ?? "wait")),
     h("b", {}, stageName(name)),
-    h("span", {}, result || t(waitsForTurn ? "photo.results.waitsForTurn" : `photo.results.states.${status}`)),
+    h("span", {}, result || stateText(photo, name, status)),
     name !== "resize" && made.length > 0 && !held(photo) && showButton(state, name, made),
   );
+}
+
+function stateText(photo, name, status) {
+  if (photo.waits_for && name === photo.stages[0].name) return t("photo.results.waitsForTurn");
+  if (photo.status === "failed" && status === "pending") return t("photo.results.notRun");
+  return t(`photo.results.states.${status}`);
 }
 
 /** The button that shows what a stage has *made*, such as the watermarked picture, instead of the clean one. */
