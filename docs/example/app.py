@@ -1,13 +1,13 @@
-"""A photo site with accounts. Browsers upload and list photos directly at the service."""
+"""A public photo site with accounts. Browsers upload and load pictures directly at the service."""
 
 from collections.abc import Awaitable, Callable
 from os import environ
 from typing import Annotated, Literal
 
 import accounts
-import portfolio
+import pages
 import reports
-from common import HERE, User, photos, templates
+from common import HERE, User, photos, show_message, templates
 from fastapi import Cookie, FastAPI, Form, HTTPException, Request, Response
 from fastapi.concurrency import run_in_threadpool
 from fastapi.responses import RedirectResponse
@@ -20,7 +20,7 @@ app.mount("/static", StaticFiles(directory=HERE / "static"))
 app.add_exception_handler(InvalidWebhookError, lambda *_: Response(status_code=401))
 app.add_exception_handler(RefusedError, reports.show_refusal)
 app.include_router(reports.router)
-app.include_router(portfolio.router)
+app.include_router(pages.router)
 
 Text = Annotated[str, Form(max_length=200)]
 Preset = Annotated[Literal["gallery", "avatar"], Form()]  # what users may choose
@@ -28,12 +28,13 @@ Preset = Annotated[Literal["gallery", "avatar"], Form()]  # what users may choos
 
 @app.middleware("http")
 async def protect(request: Request, handle: Callable[[Request], Awaitable[Response]]) -> Response:
-    """Refuse forms of other sites, and keep personal pages out of caches and frames."""
+    """Refuse forms of other sites, and keep personal pages out of caches and all out of frames."""
     foreign = request.headers.get("Sec-Fetch-Site") in {"cross-site", "same-site"}
     if foreign and request.method == "POST":
         return Response(status_code=403)
     response = await handle(request)
-    response.headers["Cache-Control"] = "no-store"
+    is_personal = request.url.path == "/account"
+    response.headers["Cache-Control"] = "no-store" if is_personal else "no-cache"
     response.headers["Content-Security-Policy"] = "script-src 'self'; frame-ancestors 'none'"
     return response
 
@@ -41,11 +42,11 @@ async def protect(request: Request, handle: Callable[[Request], Awaitable[Respon
 @app.exception_handler(accounts.AccountError)
 def show_error(request: Request, error: accounts.AccountError) -> Response:
     """Explain why a form was refused."""
-    return templates.TemplateResponse(request, "message.html", {"text": error}, status_code=400)
+    return show_message(request, 400, str(error))
 
 
-@app.get("/")
-async def home(request: Request, user: User) -> Response:
+@app.get("/account")
+async def show_account(request: Request, user: User) -> Response:
     """Show the user's gallery."""
     if user is None:
         return templates.TemplateResponse(request, "welcome.html")
@@ -74,7 +75,7 @@ async def sign_in(request: Request, email: Text, password: Text) -> Response:
     user = await run_in_threadpool(accounts.authenticate, email, password)
     await photos.set_owner(user.id, name=user.name, max_photos=1000, max_per_day=200)
     session = await run_in_threadpool(accounts.start_session, user)
-    response = RedirectResponse("/", status_code=303)
+    response = RedirectResponse("/account", status_code=303)
     response.set_cookie("session", session, httponly=True, secure=request.url.scheme == "https")
     return response
 

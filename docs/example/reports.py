@@ -1,14 +1,13 @@
 """Pass reports and appeals to the moderators. A public site also limits reports per visitor."""
 
 from typing import Annotated
-from uuid import UUID, uuid4
+from uuid import UUID
 
-from common import User, photos, public_photos, templates
+from common import UNAVAILABLE, User, photos, show_message
 from fastapi import APIRouter, Form, Request, Response
 
 from photo_pipeline.client import OutcomeEvent, RefusedError
 
-UNAVAILABLE = 404, "This photo is not available."
 REFUSALS = {
     "unknown_photo": UNAVAILABLE,
     "photo_deleted": UNAVAILABLE,
@@ -21,23 +20,13 @@ router = APIRouter()
 Reason = Annotated[str, Form(max_length=2000)]
 
 
-@router.get("/photos/{photo_id}")
-async def show_photo(request: Request, photo_id: UUID) -> Response:
-    """Show a photo to anybody, with a form to report it."""
-    page = await public_photos.search_as_visitor(id=photo_id)
-    if not page.items:  # it is private, held, rejected or deleted
-        return _message(request, *UNAVAILABLE)
-    (photo,) = page.items
-    return templates.TemplateResponse(request, "photo.html", {"photo": photo, "form_id": uuid4()})
-
-
 @router.post("/photos/{photo_id}/report")
 async def report(
     request: Request, photo_id: UUID, reason: Reason, form_id: Annotated[UUID, Form()]
 ) -> Response:
     """Pass a report on, once per form. It has no ``hold``, or anybody could hide any photo."""
     await photos.report(photo_id, reason, reference=f"report-{form_id}")
-    return _message(request, 200, "Thank you. A moderator will look at this photo.")
+    return show_message(request, 200, "Thank you. A moderator will look at this photo.")
 
 
 @router.post("/photos/{photo_id}/appeal")
@@ -45,12 +34,12 @@ async def appeal(request: Request, user: User, photo_id: UUID, reason: Reason) -
     """Pass an appeal on, once per decision. The key may appeal for anybody, so check the owner."""
     photo = await photos.status(photo_id)
     if user is None or photo.owner != user.id:
-        return _message(request, *UNAVAILABLE)
+        return show_message(request, *UNAVAILABLE)
     decided_at = photo.moderation and photo.moderation.at
     photo = await photos.report(photo_id, reason, kind="appeal", reference=f"appeal-{decided_at}")
     if not photo.report_count:  # a moderator has dismissed the appeal against this decision
-        return _message(request, 409, "You have already appealed against this decision.")
-    return _message(request, 200, "A moderator will look at your photo again.")
+        return show_message(request, 409, "You have already appealed against this decision.")
+    return show_message(request, 200, "A moderator will look at your photo again.")
 
 
 def notice(event: OutcomeEvent) -> str | None:
@@ -73,8 +62,4 @@ def show_refusal(request: Request, error: RefusedError) -> Response:
     """Explain a refusal in the site's own words, because its message is meant for developers."""
     if error.problem_code not in REFUSALS:
         raise error
-    return _message(request, *REFUSALS[error.problem_code])
-
-
-def _message(request: Request, status: int, text: str) -> Response:
-    return templates.TemplateResponse(request, "message.html", {"text": text}, status_code=status)
+    return show_message(request, *REFUSALS[error.problem_code])

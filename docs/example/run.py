@@ -8,8 +8,12 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+from threading import Thread
 
 import uvicorn
+from samples import add_samples
+
+from photo_pipeline.client import SyncClient
 
 HERE = Path(__file__).resolve().parent
 COMMAND = (sys.executable, "-m", "photo_pipeline")
@@ -21,11 +25,19 @@ def new_key(name: str, scopes: str, *options: str) -> dict[str, str]:
     return json.loads(subprocess.check_output(command))  # noqa: S603
 
 
+def fill_and_announce(service_url: str, key: str, moderator_key: str, port: int) -> None:
+    """Add the samples, and then print where the site is."""
+    print("adding the sample photos; the first start downloads 413 MB of models", flush=True)
+    add_samples(SyncClient(service_url, key), SyncClient(service_url, moderator_key))
+    print(f"moderators sign in on {service_url} with the key {moderator_key}")
+    print(f"the site is on http://localhost:{port}; stop with Ctrl+C", flush=True)
+
+
 def main(data: Path, port: int, service_port: int) -> None:
     """Serve until ^C. The keys and the secrets are new at each start."""
     key = new_key("site", "upload,read,operate", "--preset", "*")
     moderator = new_key("moderator", "read,review")
-    visitor = new_key("visitor", "read", "--view", "visitor")
+    visitor = new_key("visitor", "read", "--view", "visitor", "--show-owners")
     shared = {
         "PHOTO_URL": f"http://127.0.0.1:{service_port}",
         "PHOTO_WEBHOOK_SECRET": f"whsec_{secrets.token_hex(16)}",
@@ -39,11 +51,12 @@ def main(data: Path, port: int, service_port: int) -> None:
         "PHOTO_WEBHOOK_URLS": f"http://127.0.0.1:{port}/webhook",
         "PHOTO_WEBHOOK_ALLOWED_NETWORKS": "127.0.0.1/32",
     }
-    quiet = {"PHOTO_UNDERSTANDING": "off", "PHOTO_LOG_LEVEL": "warning"}
+    # In a library as small as the samples, hardly any photo is as similar as the default demands.
+    defaults = {"PHOTO_LOG_LEVEL": "warning", "PHOTO_MIN_SIMILAR": "0.5"}
     print("starting RabbitMQ, MongoDB and the service", flush=True)
     with subprocess.Popen(  # noqa: S603
         (*COMMAND, "--role", "all", "--embedded", "--data", data),
-        env=quiet | dict(os.environ) | shared | settings,
+        env=defaults | dict(os.environ) | shared | settings,
         stdout=subprocess.PIPE,
         process_group=0,  # ^C reaches only this process, which then stops the service
     ) as service:
@@ -52,8 +65,9 @@ def main(data: Path, port: int, service_port: int) -> None:
                 sys.exit("the service did not start")
             os.environ.update(shared, PHOTO_API_KEY=key["key"], SITE_DATABASE=str(data / "site.db"))
             os.environ["VISITOR_KEY"] = visitor["key"]
-            print(f"moderators sign in on {shared['PHOTO_URL']} with the key {moderator['key']}")
-            print(f"the site is on http://localhost:{port}; stop with Ctrl+C", flush=True)
+            # In a thread, because the site must already receive the samples' webhooks.
+            arguments = shared["PHOTO_URL"], key["key"], moderator["key"], port
+            Thread(target=fill_and_announce, args=arguments, daemon=True).start()
             uvicorn.run("app:app", app_dir=str(HERE), port=port, log_level="warning")
         finally:
             service.terminate()

@@ -1,3 +1,4 @@
+import { processed } from "./progress.js";
 import { call, upload } from "./service.js";
 
 const image = document.querySelector("#avatar");
@@ -8,13 +9,13 @@ async function show() {
   const { items } = await call("/photos?preset=avatar&public=true");
   const [newest, ...replaced] = items;
   if (!newest) return;
-  Object.assign(image, { src: newest.renditions[0].url, hidden: false });
+  image.src = newest.renditions[0].url;
   await Promise.all(replaced.map(({ id }) => call(`/photos/${id}`, "DELETE")));
 }
 
 async function change(file) {
   message.textContent = `Uploading ${file.name}…`;
-  const photo = await upload(file, "avatar");
+  const photo = await processed(await upload(file, "avatar"));
   await show();
   message.textContent = photo.public ? "" : "Your new avatar waits for a moderator.";
 }

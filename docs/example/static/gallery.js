@@ -1,14 +1,16 @@
 import { offerCover } from "./cover.js";
 import { showPrivacy } from "./privacy.js";
+import { processed } from "./progress.js";
 import { call, service, upload } from "./service.js";
 import { showVerdict } from "./verdict.js";
 
 const WIDTHS = [384, 640, 828, 1200];
 
 const gallery = document.querySelector("#gallery");
+const input = document.querySelector("#files");
 const more = document.querySelector("#more");
 const message = document.querySelector("#message");
-const progress = document.querySelector("progress");
+const uploads = document.querySelector("#uploads");
 
 async function show(query = "") {
   const { items, next_cursor } = await call(`/photos?preset=gallery&status=done${query}`);
@@ -27,7 +29,6 @@ function card(photo) {
   image.alt = photo.alt_text ?? photo.filename;
   if (photo.placeholder) image.style.backgroundImage = `url(${photo.placeholder})`;
   image.onload = () => image.style.removeProperty("background-image");
-  if (photo.creator) figure.querySelector("span").textContent = `Photo: ${photo.creator}`;
   figure.querySelector("[name=delete]").onclick = () => {
     if (confirm(`Delete ${photo.filename}?`)) call(`/photos/${photo.id}`, "DELETE").then(() => figure.remove(), report);
   };
@@ -38,31 +39,35 @@ function card(photo) {
   return figure;
 }
 
-async function add(file) {
-  message.textContent = `Uploading ${file.name}…`;
-  await upload(file, "gallery", (share) => {
-    progress.value = share;
-    if (share < 1) return;
-    message.textContent = `Processing ${file.name}…`;
+/** Shows a file's progress in a row of its own, which stays only if something fails. */
+async function add(file, fields) {
+  const row = document.querySelector("#upload").content.firstElementChild.cloneNode(true);
+  const progress = row.querySelector("progress");
+  row.prepend(file.name);
+  uploads.append(row);
+  try {
+    // One upload at a time leaves the browser's other connections to the pictures.
+    const id = await navigator.locks.request("upload", () =>
+      upload(file, "gallery", fields, (share) => (progress.value = share)),
+    );
     progress.removeAttribute("value");
-  });
+    gallery.prepend(card(await processed(id)));
+    row.remove();
+  } catch (error) {
+    progress.replaceWith(`: ${error.message}`);
+  }
 }
 
 function report(error) {
   message.textContent = error.message;
 }
 
-document.querySelector("#files").onchange = async ({ target }) => {
-  const problems = [];
-  target.disabled = true;
-  progress.hidden = false;
-  for (const file of target.files) {
-    await add(file).catch((error) => problems.push(`${file.name}: ${error.message}`));
-  }
-  message.textContent = problems.join("\n");
-  progress.hidden = true;
-  Object.assign(target, { disabled: false, value: "" });
-  show().catch(report);
-};
+function addChosenFiles() {
+  const licence = document.querySelector("#licence").value;
+  for (const file of input.files) add(file, { licence });
+  input.value = "";
+}
 
-show().catch(report);
+input.onchange = addChosenFiles;
+await show().catch(report);
+addChosenFiles(); // on a slow connection, the user may be faster than this script
