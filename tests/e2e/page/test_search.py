@@ -239,8 +239,8 @@ async def test_enter_waits_for_a_slow_response(page: Page, gallery: Gallery) -> 
 
 async def test_date_without_photos_means_its_day(page: Page, gallery: Gallery) -> None:
     await _open(page, gallery)
-    async with page.expect_response("**/days?by=*"):
-        await _field(page).fill("14 July 2019")
+    await _field(page).fill("14 July 2019")
+    await expect(_suggestions(page).get_by_role("option", name="Search for")).to_be_visible()
     await page.keyboard.press("Enter")
     await expect(page).to_have_url(f"{gallery.url}/#/photos?from=2019-07-14&to=2019-07-14")
 

@@ -57,7 +57,7 @@ export function usualPicture(photos, previous) {
 
 /**
  * The picture of a photo with that name, else the nearest in size that hides no less; undefined if there is none.
- * @param {Photo} photo
+ * @param {Pick<Photo, "renditions" | "moderation">} photo
  */
 export function pictureOf(photo, name) {
   if (held(photo) || !name) return undefined;

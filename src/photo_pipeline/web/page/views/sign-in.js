@@ -41,7 +41,12 @@ export function askForKey() {
   // Several requests may be refused before the form appears. A dialog that is being sent asks again when it returns.
   if (location.hash.startsWith("#/sign-in") || document.querySelector(".sign-in, dialog[data-sending]")) return;
   if (!hasUnsavedWork(document)) return go(`#/sign-in?to=${encodeURIComponent(location.hash)}`);
-  const form = h(SignInForm, { to: location.hash, hasEnded: true, proceed: () => dialog.close() });
+  function proceed() {
+    dialog.close();
+    // The view has missed changes, so it begins anew, unless the work is in the view itself.
+    if (!hasUnsavedWork(document.getElementById("content"))) go(location.hash);
+  }
+  const form = h(SignInForm, { to: location.hash, hasEnded: true, proceed });
   const dialog = openDialog({ class: "ask", "aria-label": t("frame.signIn") }, form);
 }
 

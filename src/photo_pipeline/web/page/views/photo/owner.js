@@ -82,8 +82,8 @@ function OwnerForm({ photo, saved, close }) {
     const ids = await ownersNamed(text);
     if (ids.length > 1) return setProblem(t("photo.owner.namesakes"));
     const id = ids[0] ?? text;
-    if (field.current && !document.getElementById("transfer-title"))
-      confirmOwner(id, ids.length > 0, () => transfer(id));
+    const isAsking = document.getElementById("transfer-title"); // Enter was pressed twice
+    if (field.current && !isAsking) confirmOwner(id, ids.length > 0, () => transfer(id));
   }
 
   function choose(id) {
