@@ -17,8 +17,8 @@ _UNTRACKED: Final[Document] = {"tracks_publication": None, PUBLISHED_AT: None}
 
 
 async def _migrate(database: Database, documents: Sequence[Document]) -> int:
-    published_ids = []
-    other_ids = []
+    published_ids: list[str] = []
+    other_ids: list[str] = []
     for document in documents:
         try:
             was_public = may_have_been_public(Photo.model_validate(document))
