@@ -31,9 +31,10 @@ from photo_pipeline.detectors.inference.siglip import (
     probability,
 )
 from photo_pipeline.detectors.models import IMAGE_MODEL, image_model_problem, siglip_turned_off
+from photo_pipeline.detectors.subject import locate_subject, subject_weights
 from photo_pipeline.detectors.vocabulary import Word, vocabulary, vocabulary_names
 from photo_pipeline.domain.presets.detect import DetectParameters
-from photo_pipeline.domain.values.facts.detect import EXTRA_TAGS_MISSING, ScoredName
+from photo_pipeline.domain.values.facts.detect import EXTRA_TAGS_MISSING, SUBJECT, ScoredName
 
 VECTORS_FILE: Final = "vocabulary.npy"
 
@@ -107,14 +108,18 @@ def detect(
     thresholds: Thresholds,
     parameters: DetectParameters | None = None,
 ) -> Facts:
-    """Return the facts of ``detect_main_tags``, with details and genres after the other tags."""
-    facts = detect_main_tags(model, picture, thresholds, parameters)
+    """Return the facts of ``detect_main_tags``, with details and genres after the other tags.
+
+    The fact ``subject`` says where crops should go. It comes from the same run of the model.
+    """
+    vectors = picture_vectors(picture)
+    facts = dict(detect_main_tags(model, picture, thresholds, parameters))
+    facts[SUBJECT] = locate_subject(vectors).model_dump()
     if thresholds["score"] > DETAIL_SCORE:
         return facts
     skipped = {tag["name"] for tag in facts["tags"]}
     if parameters is not None and parameters.blur_faces:
         skipped |= ON_THE_FACE
-    vectors = picture_vectors(picture)
     names = [*select_details(model, vectors), *select_genres(vectors.whole)]
     details = [
         {"name": name, "score": DETAIL_SCORE, "detail": True}
@@ -243,6 +248,7 @@ def _load() -> Loaded[WordVectors]:
     # A confined sandbox cannot read these files later.
     vocabulary_names()
     genre_directions()
+    subject_weights()
     return Loaded(word_vectors(), IMAGE_MODEL.sha256)
 
 

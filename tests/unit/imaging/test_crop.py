@@ -7,10 +7,17 @@ import numpy as np
 import pytest
 from PIL import Image, ImageDraw
 
+from photo_pipeline.domain.values.pictures.framing import SaliencyProfile
 from photo_pipeline.domain.values.stage import Box
 from photo_pipeline.imaging.decode.opening import open_upright
-from photo_pipeline.imaging.resize.crop import WHOLE, crop_region, shown_share, without_cutting
-from photo_pipeline.imaging.resize.saliency import saliency, saliency_profile
+from photo_pipeline.imaging.resize.crop import (
+    WHOLE,
+    crop_region,
+    shown_share,
+    towards_subject,
+    without_cutting,
+)
+from photo_pipeline.imaging.resize.saliency import profile_of, saliency, saliency_profile
 from photo_pipeline.imaging.scale import Region
 from support.paths import SAMPLES
 
@@ -256,3 +263,33 @@ def test_crop_moves_for_a_watermark_unless_it_costs_a_head(faces: list[Box], sha
     region = without_cutting(watermark, (0.18, 0, 0.819, 1), faces)
     assert shown_share(watermark, region) == share
     assert all(shown_share(face, region) == 1 for face in faces)
+
+
+def subject_in(*cells: int) -> SaliencyProfile:
+    """Return a subject in these of ten columns, and in the same rows."""
+    return profile_of(np.diag([float(cell in cells) for cell in range(10)]))
+
+
+@pytest.mark.parametrize(
+    ("cells", "expected_start"),
+    [
+        pytest.param((5, 6, 7, 8), 0.45, id="cut, so it is centred"),
+        pytest.param((3, 4), 0.25, id="whole already"),
+        pytest.param((0, 1, 8, 9), 0.25, id="no crop holds most of it"),
+        pytest.param((), 0.25, id="none"),
+    ],
+)
+def test_crop_moves_only_for_a_subject_that_it_cuts(
+    cells: tuple[int, ...], expected_start: float
+) -> None:
+    left, _, right, _ = towards_subject(subject_in(*cells), (0.25, 0, 0.75, 1), faces=())
+    _, top, _, bottom = towards_subject(subject_in(*cells), (0, 0.25, 1, 0.75), faces=())
+    expected = pytest.approx((expected_start, expected_start + 0.5), abs=0.01)
+    assert (left, right) == expected
+    assert (top, bottom) == expected
+
+
+def test_crop_stops_before_it_cuts_the_hair_of_a_head() -> None:
+    face = (0.4, 0.44, 0.1, 0.1)  # the hair begins at 0.4
+    _, top, _, _ = towards_subject(subject_in(7, 8, 9), (0, 0.25, 1, 0.75), [face])
+    assert top == pytest.approx(0.395, abs=0.01)

@@ -45,6 +45,9 @@ from photo_pipeline.imaging.scale import BILINEAR, Region, shrink
 DIMENSIONS: Final = WIDTH
 LOGIT_SCALE, LOGIT_BIAS = 112.6689, -16.771725  # learned with the model
 PADDING, END_OF_TEXT = 0, 1  # token ids
+GRID: Final = SIDE // PATCH  # the number of patches along each side of a picture
+
+type Indexes = NDArray[np.intp]
 
 
 class TextModel(NamedTuple):
@@ -60,12 +63,14 @@ class PictureVectors(NamedTuple):
     """The vector of a whole picture, and a row in *parts* and in *centres* for each of its parts.
 
     A part is a group of similar patches, which need not touch. Its centre is the mean of their x
-    and y, in fractions of the picture.
+    and y, in fractions of the picture. *part_of_patch* has the index of each patch's part, by row
+    and column of the picture.
     """
 
     whole: Array
     parts: Array
     centres: Array
+    part_of_patch: Indexes
 
 
 @dataclass(slots=True)
@@ -110,20 +115,32 @@ def region_vectors(picture: Image.Image, region: Region | None) -> PictureVector
     pixels = np.asarray(shrink(picture, (SIDE, SIDE), region, by=BILINEAR))
     (whole,), parts, *merges = run(_image_session(), pixels)
     whole.flags.writeable = False
-    return PictureVectors(whole, parts, _centres(merges[0::2], merges[1::2]))
+    part_of_patch = _part_of_patch(merges[0::2], merges[1::2])
+    return PictureVectors(whole, parts, _centres(part_of_patch), part_of_patch)
 
 
-def _centres(rankings: Sequence[NDArray[Any]], partners: Sequence[NDArray[Any]]) -> Array:
-    """Return the centre of each part, by repeating the model's merges on the patches' positions."""
-    steps = np.arange(PATCH / 2, SIDE, PATCH) / SIDE
-    sums = np.array([(x, y, 1) for y in steps for x in steps], np.float32)  # the 1 counts patches
+def _part_of_patch(rankings: Sequence[NDArray[Any]], partners: Sequence[NDArray[Any]]) -> Indexes:
+    """Return the part of each patch, by following the patches through the model's merges.
+
+    Each layer merges some even tokens into odd ones. The other even tokens then come first.
+    """
+    tokens = np.arange(GRID * GRID)
     for ranking, partner in zip(rankings, partners, strict=True):
-        even, odd = sums[0::2], sums[1::2]
         merged, kept = np.split(ranking, [MERGED_TOKENS])
-        np.add.at(odd, partner[merged, 0], even[merged])
-        sums = np.concatenate([even[kept], odd])
-    centres: Array = sums[:, :2] / sums[:, 2:]
-    return centres
+        new_indexes = np.empty(tokens.max() + 1, np.intp)
+        even, odd = new_indexes[0::2], new_indexes[1::2]
+        even[kept] = np.arange(len(kept))
+        odd[:] = len(kept) + np.arange(len(odd))
+        even[merged] = odd[partner[merged, 0]]
+        tokens = new_indexes[tokens]
+    return tokens.reshape(GRID, GRID)
+
+
+def _centres(part_of_patch: Indexes) -> Array:
+    parts = part_of_patch.ravel()
+    y, x = (np.indices((GRID, GRID)).reshape(2, -1) + 0.5) / GRID
+    sums = np.column_stack([np.bincount(parts, x), np.bincount(parts, y)])
+    return np.asarray(sums / np.bincount(parts)[:, None], np.float32)
 
 
 def text_vector(text: str) -> Array:

@@ -1,6 +1,8 @@
 """Renditions and on-demand sizes follow what the photo's run has recorded."""
 
+from copy import replace
 from io import BytesIO
+from typing import Any
 
 import numpy as np
 import pytest
@@ -9,7 +11,7 @@ from PIL import Image, ImageDraw
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, StageSlot, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.changes import texts_replaced
-from photo_pipeline.domain.values.facts.detect import DOUBTFUL_FACES
+from photo_pipeline.domain.values.facts.detect import DOUBTFUL_FACES, SUBJECT
 from photo_pipeline.domain.values.pictures.edit import PhotoEdit
 from photo_pipeline.domain.values.pictures.framing import FRAMING
 from photo_pipeline.domain.values.stage import Box
@@ -23,6 +25,7 @@ from support.size_service import STAGES, Service, requested
 
 SQUARE = {"name": "square", "width": 120, "height": 120, "fit": "fill"}
 TOP_FACE: Box = (0.4, 0.05, 0.2, 0.15)
+AT_THE_TOP = {"columns": "00ffff00", "rows": "ff000000", "strength": 0}
 
 
 @pytest.fixture
@@ -41,6 +44,13 @@ def unrecorded(photo: Photo) -> Photo:
 def detected(photo: Photo, *faces: Box) -> Photo:
     slot = StageSlot(facts={"faces": [{"box": list(box)} for box in faces]})
     return photo.model_copy(update={"stages": {**photo.stages, DETECT: slot}})
+
+
+def with_subject(photo: Photo, analysed: str = "480") -> Photo:
+    """Return *photo* after detection has found a subject at the top of the picture *analysed*."""
+    photo = with_slot(detected(photo), DETECT, facts={"faces": [], SUBJECT: AT_THE_TOP})
+    stages = {**photo.preset.stages, DETECT: {"rendition": analysed}}
+    return replace(photo, preset=replace(photo.preset, stages=stages))
 
 
 def product(top: int = 220) -> bytes:
@@ -112,6 +122,54 @@ async def test_crop_follows_a_doubtful_face_that_documents_omit(service: Service
     document = status_document(photo).model_dump_json()
     assert '"faces":[]' in document
     assert DOUBTFUL_FACES not in document
+
+
+@pytest.mark.parametrize("is_recorded", [True, False], ids=["current", "without framing"])
+async def test_crop_follows_the_detected_subject(service: Service, is_recorded: bool) -> None:
+    photo = await service.upload(product(top=400), sizes=[640])
+    photo = await service.store(with_subject(photo if is_recorded else unrecorded(photo), "640"))
+    for name in ("w96-16x9.jpg", "w256-16x9.webp", "160x90"):
+        assert np.asarray(await service.view(photo, name)).min() > 200, name
+
+
+async def test_subject_moves_only_the_crops_that_equal_no_rendition(service: Service) -> None:
+    photo = await service.upload(product(top=400), renditions=[SQUARE])
+    photo = await service.store(with_subject(photo))
+    rendition = margins(await service.view(photo, "square"))
+    assert margins(await service.view(photo, "w128-1x1")) == pytest.approx(rendition, abs=0.02)
+    assert np.asarray(await service.view(photo, "w96-16x9")).min() > 200
+
+
+@pytest.mark.parametrize(
+    ("resize", "analysed"),
+    [
+        pytest.param({"focal_point": [0.5, 1]}, "480", id="focal point"),
+        pytest.param({"renditions": [SQUARE]}, "square", id="detection saw only a crop"),
+    ],
+)
+async def test_crop_ignores_the_subject(
+    service: Service, resize: dict[str, Any], analysed: str
+) -> None:
+    photo = await service.upload(product(top=400), **resize)
+    photo = await service.store(with_subject(photo, analysed))
+    assert np.asarray(await service.view(photo, "w96-16x9")).min() < 100
+    assert size_key(requested(photo, "w96-16x9")) == size_key(
+        requested(detected(photo), "w96-16x9")
+    )
+
+
+async def test_subject_changes_the_version_and_the_keys_of_crops(service: Service) -> None:
+    photo = with_subject(await service.upload(product()))
+    before = detected(photo)
+    assert picture_version(photo) != picture_version(before)
+    assert size_key(requested(photo, "w96-1x1")) != size_key(requested(before, "w96-1x1"))
+    assert size_key(requested(photo, "w96")) == size_key(requested(before, "w96"))
+
+
+async def test_status_document_omits_the_subject(service: Service) -> None:
+    photo = with_subject(await service.upload(product()))
+    document = status_document(replace(photo, pipeline=(*photo.pipeline, DETECT)))
+    assert document.detection == {"faces": []}
 
 
 async def test_crop_equals_the_rendition_if_detection_finds_other_faces(service: Service) -> None:

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 from PIL import Image
 
-from photo_pipeline.detectors import genres, rules, tags
+from photo_pipeline.detectors import genres, rules, subject, tags
 from photo_pipeline.detectors.detector import Detector, Loaded
 from photo_pipeline.detectors.flags import add_flags
 from photo_pipeline.detectors.inference import siglip
@@ -44,7 +44,7 @@ def _seen(*parts: str, match: float = 20, landscape: float = 0) -> PictureVector
     rows += [UNIT["dog"] / 100] * 3
     centres = np.tile(np.array([0.25, 0.5], np.float32), (len(rows), 1))
     whole = UNIT["dog"] * 0.15 + UNIT["landscape"] * landscape / LOGIT_SCALE
-    return PictureVectors(whole, np.array(rows), centres)
+    return PictureVectors(whole, np.array(rows), centres, np.arange(len(rows))[None])
 
 
 @pytest.fixture
@@ -55,6 +55,7 @@ def runs(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[PictureVectors]]:
         monkeypatch.setattr(module, "region_vectors", lambda *_: results.pop(0))
     directions = dict.fromkeys(genres.MIN_MATCH, UNIT["nothing"]) | {"landscape": UNIT["landscape"]}
     monkeypatch.setattr(genres, "genre_directions", lambda: directions)
+    monkeypatch.setattr(subject, "subject_weights", lambda: UNIT["dog"])
     yield results
     assert not results
 
@@ -131,8 +132,8 @@ def test_details_follow_the_other_tags_and_meet_no_rule(
 ) -> None:
     runs.append(_seen("pizza", "pizza", "pizza"))
     facts = _facts(rules={"meal": ["a pizza"]}, rule_detail=rule_detail)
-    subject, *details = facts["tags"]
-    assert subject.keys() == {"name", "score"}
+    main_tag, *details = facts["tags"]
+    assert main_tag.keys() == {"name", "score"}
     assert details == [{"name": name, "score": 0.5, "detail": True} for name in ("pizza", "food")]
     assert facts["rules"] == []
 
@@ -163,6 +164,14 @@ def test_genre_is_a_searchable_detail_that_meets_no_rule(runs: list[PictureVecto
     assert "landscape" in SearchTerms.of(facts).tags
     assert detail_tags(facts) == {"landscape"}, "a deletion does not select by it"
     assert facts["rules"] == []
+
+
+@pytest.mark.parametrize("given", [{}, {"min_tag": 0.9}, {"blur_faces": ["640"]}])
+def test_subject_lies_in_the_patches_of_its_parts(
+    runs: list[PictureVectors], given: dict[str, Any]
+) -> None:
+    runs.append(_seen("pizza", "pizza"))  # one row of patches: two of pizza, three of the dog
+    assert _facts(**given)["subject"]["columns"] == "0000ffffff"
 
 
 @pytest.mark.parametrize(("version", "is_outdated"), [(3, True), (tags.TAGS.version, False)])

@@ -71,6 +71,7 @@ def test_parts_leave_the_vector_of_the_model_file_unchanged() -> None:
     assert np.array_equal(vectors.whole, expected)
     assert np.linalg.norm(vectors.parts, axis=1) == pytest.approx(np.ones(100), abs=1e-4)
     assert vectors.centres.shape == (100, 2)
+    assert set(vectors.part_of_patch.flat) == set(range(100))
 
 
 def test_model_runs_once_per_picture() -> None:

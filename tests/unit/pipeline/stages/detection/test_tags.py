@@ -22,10 +22,12 @@ from photo_pipeline.detectors.tags import BONUS, WordVectors, select_tags, word_
 from photo_pipeline.detectors.vocabulary import Word, vocabulary
 from photo_pipeline.domain.rules.vectors import VECTOR_BYTES
 from photo_pipeline.domain.values.facts.detect import DetectFacts
+from photo_pipeline.domain.values.pictures.framing import SaliencyProfile
 from photo_pipeline.domain.values.search.label_rules import PEOPLE
 from photo_pipeline.domain.values.search.terms import SearchTerms, as_tag
 from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.imaging.decode.opening import open_upright
+from photo_pipeline.imaging.resize.crop import crop_region, shown_share, towards_subject
 from photo_pipeline.pipeline.stages.detect import STAGE, DetectParameters, detect
 from support.paths import SAMPLES
 from support.pictures import save
@@ -140,6 +142,14 @@ def test_sample_gets_its_genres_once(sample: str, expected: set[str]) -> None:
     assert expected <= set(names)
     assert {"cityscape", "interior"}.isdisjoint(names)
     assert len(set(names)) == len(names)
+
+
+def test_square_crop_keeps_the_detected_dandelion() -> None:
+    flower = (0.15, 0.05, 0.3, 0.5)
+    subject = SaliencyProfile.model_validate(_sample_facts("dandelion-16mp.jpg")["subject"])
+    centred = crop_region(_sample("dandelion-16mp.jpg").size, (1, 1))
+    assert shown_share(flower, centred) < 0.8
+    assert shown_share(flower, towards_subject(subject, centred, faces=())) > 0.9
 
 
 def test_tags_of_the_subjects_have_high_scores_on_average() -> None:
