@@ -35,7 +35,7 @@ from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
 from photo_pipeline.domain.values.facts.watermark import OWNER_LOGO
 from photo_pipeline.errors import RetryableError
-from photo_pipeline.migrations.scan import Scan
+from photo_pipeline.migrations.scan import MigrationScan
 from photo_pipeline.pipeline.stages import load_all
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import (
@@ -79,13 +79,13 @@ def _old_form(path: str) -> Document:
     }
 
 
-_JOBS: Final = Scan(
+_JOBS: Final = MigrationScan(
     name="clean renditions in jobs",
     collection="jobs",
     query={"plan": {"$ne": None}},
     fields=_FIELDS,
 )
-_PHOTOS: Final = Scan(
+_PHOTOS: Final = MigrationScan(
     name="clean renditions",
     query={"$or": [_old_form(path) for path in _PATHS_IN_PHOTOS]},
     fields=_FIELDS,
@@ -147,7 +147,7 @@ class CleanRenditionsMigration:
         return changed
 
     async def _migrate_page(
-        self, scan: Scan, database: Database, documents: Sequence[Document]
+        self, scan: MigrationScan, database: Database, documents: Sequence[Document]
     ) -> int:
         changed = 0
         for document in documents:

@@ -28,7 +28,7 @@ documents meanwhile, so an update must expect the values on which it depends.
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Scan:
+class MigrationScan:
     """One pass over the documents that match ``query``. Its progress is stored under ``name``."""
 
     name: str
@@ -70,7 +70,7 @@ class Scan:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Migration(Scan):
+class Migration(MigrationScan):
     """A scan that needs nothing but the database, so that ``reconcile`` can run it."""
 
     migrate: MigratePage

@@ -8,7 +8,7 @@ import pytest
 
 from photo_pipeline.migrations import scan
 from photo_pipeline.migrations.registry import MIGRATIONS, migration_tasks, unfinished_migrations
-from photo_pipeline.migrations.scan import Scan
+from photo_pipeline.migrations.scan import MigrationScan
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.pipeline import make_photo
@@ -16,7 +16,7 @@ from support.servers.shared_database import empty_database
 
 pytestmark = pytest.mark.mongodb
 
-OLD_JOBS = Scan(name="old jobs", collection="jobs", query={"old": True}, fields=[])
+OLD_JOBS = MigrationScan(name="old jobs", collection="jobs", query={"old": True}, fields=[])
 
 
 class Recorder:
