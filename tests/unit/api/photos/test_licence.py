@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from photo_pipeline.api.endpoints.photos.editing import MERGE_PATCH
+from photo_pipeline.storage.photos import mark_deleted
 from support.licences import CC_BY, LICENSED, OWN, RESERVED, STAYING, licence_texts, licensed_jpeg
 from support.text_site import (  # noqa: F401
     CHECKS,
@@ -203,7 +204,9 @@ async def test_other_checks_apply_to_a_licence_from_a_key(site: TextSite) -> Non
     assert await site.verdict() == "review"
 
 
-async def test_deletion_erases_the_licence(site: TextSite) -> None:
+async def test_final_deletion_erases_the_licence(site: TextSite) -> None:
     await site.upload(licensed_jpeg(), licence=OWN)
-    await site.operator.status(f"/photos/{site.id}", "DELETE")
-    assert OWN not in (await site.photo()).model_dump_json(exclude={"trash"})
+    await mark_deleted(site.world.photos, site.id)
+    stored = str(await site.world.photos.database["photos"].find_one({"_id": site.id}))
+    assert OWN not in stored
+    assert "creativecommons" not in stored

@@ -87,7 +87,7 @@ _LABELS: Final = frozenset(
 
 
 class TextLayers(BaseModel, frozen=True, extra="ignore"):
-    """The sources of a photo's texts. Later layers override earlier layers, field by field."""
+    """The sources of a photo's texts. Later layers override earlier layers; see ``overlay``."""
 
     filename: str = Field(default="", exclude=True)  # the last resort for TAKEN_AT
     # The metadata of the files that the current file has replaced.
