@@ -1,8 +1,9 @@
 """The interface of a blob store, and the keys that the pipeline stores its files under."""
 
+import asyncio
 import re
-from collections.abc import AsyncGenerator, Callable, Mapping
-from contextlib import AbstractAsyncContextManager, aclosing, suppress
+from collections.abc import AsyncGenerator, Callable, Iterator, Mapping
+from contextlib import AbstractAsyncContextManager, aclosing, contextmanager, suppress
 from dataclasses import dataclass
 from datetime import datetime
 from pathlib import PurePosixPath
@@ -24,9 +25,9 @@ UPLOAD_PARTS: Final = "tmp/tus-"  # parts of resumable uploads; temporary, so ba
 SHARED_FOLDERS: Final = 2
 """A key is ``<kind>/<shard>/<photo id>/…``. Many photos share its first two folders."""
 
-CHUNK_BYTES: Final = 1024 * 1024
-"""The size of a streamed chunk. It is large enough that a thread call per chunk is cheap, and small
-enough that a hundred concurrent streams fit in memory."""
+CHUNK_BYTES: Final = 384 * 1024
+"""The size of a streamed chunk. A paused download keeps one in memory, and most pictures of a web
+page fit into one."""
 
 _MAX_NAME_LENGTH: Final = 100  # characters; file systems allow 255 bytes
 _UNSAFE: Final = re.compile(r"[^A-Za-z0-9._-]+")
@@ -167,6 +168,16 @@ async def without_sizes(fetched: Fetched) -> AsyncGenerator[bytes]:
         async for chunk, _ in fetched:
             if chunk:
                 yield chunk
+
+
+@contextmanager
+def on_pause(pause_s: float, release: Callable[[], None]) -> Iterator[None]:
+    """Call *release* if the block, which yields chunks to a reader, lasts *pause_s*."""
+    timer = asyncio.get_running_loop().call_later(pause_s, release)
+    try:
+        yield
+    finally:
+        timer.cancel()
 
 
 async def stored_size(blobs: Blobs, key: str) -> int | None:

@@ -128,6 +128,6 @@ def _examine[T](look: Callable[[BinaryIO], T], file: FileIO) -> T:
         return look(reader)
 
 
-def reopened(file: FileIO) -> BinaryIO:
+def reopened(file: FileIO, *, buffered: bool = True) -> BinaryIO:
     """Open *file* again to read it from the start. This also works if the file has no name."""
-    return Path(f"/proc/self/fd/{file.fileno()}").open("rb")
+    return Path(f"/proc/self/fd/{file.fileno()}").open("rb", buffering=-1 if buffered else 0)

@@ -1,8 +1,11 @@
 """Server shutdown, and which connections the server keeps."""
 
 import asyncio
-from collections.abc import AsyncIterator
-from contextlib import AsyncExitStack
+import socket
+import time
+from collections.abc import AsyncIterator, Iterable
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from select import select
 
 import pytest
 from aiohttp import ClientSession, web
@@ -94,6 +97,65 @@ async def test_connections_without_a_request_are_closed(monkeypatch: pytest.Monk
         using.write(request)  # an idle connection is kept
         assert (await used.readuntil(b"ok")).startswith(b"HTTP/1.1 200")
         using.close()
+
+
+@asynccontextmanager
+async def _download(*, streamed: bool) -> AsyncIterator[tuple[socket.socket, web.Request]]:
+    """Request 20 MB with a small receive buffer; yield the client's socket and the request."""
+    requests = asyncio.Queue[web.Request]()
+
+    async def send(request: web.Request) -> web.StreamResponse:
+        requests.put_nowait(request)
+        if not streamed:
+            return web.Response(body=bytes(20_000_000))
+        response = web.StreamResponse()
+        await response.prepare(request)
+        with suppress(ConnectionError):
+            for _ in range(100):
+                await response.write(bytes(200_000))
+        return response
+
+    app = partial_app(background=BackgroundTasks())
+    app.router.add_get("/", send)
+    async with serving(app, ("127.0.0.1",), 0, 1) as url:
+        with socket.socket() as client:
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+            client.connect(("127.0.0.1", int(url.rsplit(":", 1)[1])))
+            client.sendall(b"GET / HTTP/1.1\r\nHost: a\r\n\r\n")
+            client.setblocking(False)
+            yield client, await requests.get()
+
+
+@pytest.mark.parametrize("streamed", [False, True])
+async def test_stalled_client_is_disconnected(
+    monkeypatch: pytest.MonkeyPatch, *, streamed: bool
+) -> None:
+    monkeypatch.setattr(connections, "CHECK_INTERVAL_S", 0.01)
+    monkeypatch.setattr(connections, "MAX_STALL_S", 0.05)
+    async with _download(streamed=streamed) as (_, request):
+        await until(lambda: request.transport is None)
+
+
+async def test_slow_client_stays_connected(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The client reads too little for the API to write again, but something before each check."""
+    check = connections._blocked_transports
+    checks = 0
+    monkeypatch.setattr(connections, "CHECK_INTERVAL_S", 0.01)
+    async with _download(streamed=True) as (client, request):
+
+        def read_and_check(runner: web.AppRunner) -> Iterable[asyncio.Transport]:
+            nonlocal checks
+            checks += 1
+            assert select([client], [], [], DEADLINE_S)[0]
+            client.recv(8192)
+            return check(runner)
+
+        monkeypatch.setattr(connections, "_blocked_transports", read_and_check)
+        monkeypatch.setattr(connections, "MAX_STALL_S", 0.5)
+        began = time.monotonic()
+        await until(lambda: checks > 3 and time.monotonic() > began + 1)
+        assert request.transport.get_write_buffer_size()
+        monkeypatch.undo()
 
 
 @pytest.mark.parametrize("ends", ["by the client", "by bytes", "by time", "by a stop"])

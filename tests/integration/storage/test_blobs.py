@@ -7,6 +7,7 @@ import os
 import random
 import shutil
 import threading
+import tracemalloc
 from collections import Counter
 from contextlib import aclosing, suppress
 from datetime import timedelta
@@ -18,7 +19,7 @@ from zipfile import ZipFile
 import pytest
 
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile, original_file
-from photo_pipeline.api.endpoints.pictures.zipping.contents import MAX_IN_MEMORY_BYTES, Zip
+from photo_pipeline.api.endpoints.pictures.zipping.contents import MAX_READ_AHEAD_BYTES, Zip
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import (
     BlobUnavailableError,
@@ -42,6 +43,7 @@ from photo_pipeline.storage.local import durable
 from photo_pipeline.storage.local import files as local_files
 from photo_pipeline.storage.local.files import FileBlobs
 from photo_pipeline.storage.s3 import blobs as s3_blobs
+from photo_pipeline.storage.s3 import pausable_read
 from support.fakes.blobs import FakeBlobs
 from support.fakes.photos import FakePhotos
 from support.pipeline import make_photo
@@ -68,7 +70,7 @@ async def test_a_written_blob_can_be_read(blobs: Blobs) -> None:
 
 
 async def test_zip_stays_whole_if_large_files_are_deleted_meanwhile(blobs: Blobs) -> None:
-    data, store = b"0123456789" * MAX_IN_MEMORY_BYTES, FakePhotos()
+    data, store = b"0123456789" * MAX_READ_AHEAD_BYTES, FakePhotos()
     photos = [make_photo(filename=name, bytes=len(data)) for name in ("begun.jpg", "next.jpg")]
     for photo in photos:
         await store.insert(photo)
@@ -184,6 +186,56 @@ async def test_a_stream_may_be_closed_early(blobs: Blobs) -> None:
         assert len(await anext(chunks)) == CHUNK_BYTES
     with pytest.raises(StopAsyncIteration):
         await anext(chunks)
+
+
+@pytest.fixture
+def short_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Make each turn of the event loop a pause."""
+    for module in (local_files, pausable_read):
+        monkeypatch.setattr(module, "MAX_PAUSE_S", 0)
+
+
+@pytest.mark.usefixtures("short_pauses")
+@pytest.mark.parametrize("stop", [None, 19 * CHUNK_BYTES + 7])
+async def test_a_stream_continues_after_pauses(blobs: Blobs, stop: int | None) -> None:
+    data = os.urandom(20 * CHUNK_BYTES + 1)
+    await blobs.write(KEY, data)
+    chunks = []
+
+    async for chunk in blobs.stream(KEY, 3, stop):
+        chunks.append(chunk)
+        if len(chunks) in (1, 2, 3, 15):
+            await asyncio.sleep(0.01)
+
+    assert b"".join(chunks) == data[3:stop]
+
+
+@pytest.mark.usefixtures("short_pauses")
+@pytest.mark.parametrize("blobs", ["file", "s3"], indirect=True)
+async def test_a_paused_stream_keeps_less_than_half_a_megabyte(blobs: Blobs) -> None:
+    await blobs.write(KEY, bytes(5_000_000))
+    async with aclosing(blobs.stream(KEY)) as chunks:
+        tracemalloc.start()
+        try:
+            await anext(chunks)
+            await until(lambda: tracemalloc.get_traced_memory()[0] < 500_000)
+        finally:
+            tracemalloc.stop()
+
+
+@pytest.mark.usefixtures("short_pauses")
+@pytest.mark.parametrize("blobs", ["s3"], indirect=True)
+@pytest.mark.parametrize("change", ["deleted", "replaced"])
+async def test_a_paused_stream_fails_if_its_object_changes(blobs: Blobs, change: str) -> None:
+    """After MissingBlobError, the API would begin a second response inside the first."""
+    await blobs.write(KEY, bytes(3 * CHUNK_BYTES))
+    async with aclosing(blobs.stream(KEY)) as chunks:
+        await anext(chunks)
+        await blobs.delete(KEY)
+        if change == "replaced":
+            await blobs.write(KEY, b"x" * 3 * CHUNK_BYTES)
+        with pytest.raises(BlobUnavailableError, match=change):
+            await anext(chunks)
 
 
 async def test_a_stream_from_a_failing_storage_fails(tmp_path: Path) -> None:

@@ -21,7 +21,7 @@ from photo_pipeline.api.endpoints.pictures.zipping.member_cache import MEMBER_CA
 from photo_pipeline.api.endpoints.uploads.tus import set_tus_headers
 from photo_pipeline.api.http.opening_queue import OPENING_QUEUE, OpeningQueue
 from photo_pipeline.api.http.origins import CrossOriginRules
-from photo_pipeline.api.server.connections import Connections, RequestTracker
+from photo_pipeline.api.server.connections import Connections, RequestTracker, abort_stalled
 from photo_pipeline.api.server.listener_middleware import queue_listeners
 from photo_pipeline.api.server.picture_middlewares import bypass_lookups, prefer_renditions
 from photo_pipeline.api.server.recovery_guard import require_recovery
@@ -139,7 +139,10 @@ async def serving(
     try:
         bound_port = await listen(runner, hosts, port, listeners)
         log.info("api.listening", host=", ".join(hosts), port=bound_port)
-        async with run_in_background(connections.close_unused(runner)):
+        async with (
+            run_in_background(connections.close_unused(runner)),
+            run_in_background(abort_stalled(runner)),
+        ):
             yield local_url(hosts, bound_port)
     finally:
         connections.stop_draining()

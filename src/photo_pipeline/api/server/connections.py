@@ -1,7 +1,11 @@
-"""Track connections and requests, and limit how long clients can keep an unused connection."""
+"""Track connections and requests, and limit how long clients can keep an unused or stalled one."""
 
 import asyncio
-from typing import Final, Never
+import fcntl
+import sys
+import termios
+from collections.abc import Iterable, Mapping
+from typing import Final, NamedTuple, Never
 
 from aiohttp import web
 from aiohttp.typedefs import Handler
@@ -12,6 +16,9 @@ from photo_pipeline.runtime.settings import MIB
 FIRST_REQUEST_S: Final = 30.0
 """The first request's headers must arrive within this time. aiohttp only has a keep-alive timeout
 of an hour, and shortening it would also close the idle connections of proxies."""
+MAX_STALL_S: Final = 120.0
+"""A client that takes no byte of its response for this long is disconnected. Until then, it keeps
+a buffer and perhaps an open file."""
 CHECK_INTERVAL_S: Final = 1.0
 
 DRAIN_S: Final = 60.0
@@ -82,6 +89,46 @@ class Connections:
             for connection, since in unused_since.items():
                 if now - since >= FIRST_REQUEST_S:
                     connection.force_close()
+
+
+class _Backlog(NamedTuple):
+    """How many bytes have waited for a client since a time."""
+
+    size: int
+    since: float
+
+
+async def abort_stalled(runner: web.AppRunner) -> Never:
+    """Keep aborting the connections whose clients have taken no byte within MAX_STALL_S.
+
+    A timeout around each write would also drop slow clients: the kernel buffers megabytes, and
+    takes more only after the client has read a third of them.
+    """
+    backlogs: Mapping[asyncio.Transport, _Backlog] = {}
+    while True:
+        await asyncio.sleep(align_to_tick(CHECK_INTERVAL_S))
+        now = asyncio.get_running_loop().time()
+        backlogs = {
+            transport: _backlog(transport, backlogs.get(transport), now)
+            for transport in _blocked_transports(runner)
+        }
+        for transport, backlog in backlogs.items():
+            if now - backlog.since >= MAX_STALL_S:
+                transport.abort()
+
+
+def _blocked_transports(runner: web.AppRunner) -> Iterable[asyncio.Transport]:
+    for connection in runner.server.connections if runner.server else ():
+        if connection.transport and connection.transport.get_write_buffer_size():
+            yield connection.transport
+
+
+def _backlog(transport: asyncio.Transport, earlier: _Backlog | None, now: float) -> _Backlog:
+    """Count the bytes in the transport, and those in the kernel that are not acknowledged."""
+    socket = transport.get_extra_info("socket")
+    in_kernel = fcntl.ioctl(socket.fileno(), termios.TIOCOUTQ, bytes(4))
+    size = transport.get_write_buffer_size() + int.from_bytes(in_kernel, sys.byteorder)
+    return earlier if earlier and earlier.size == size else _Backlog(size, now)
 
 
 class RequestTracker:

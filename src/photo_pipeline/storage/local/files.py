@@ -5,6 +5,7 @@ import errno
 import heapq
 import os
 import shutil
+from collections import deque
 from collections.abc import AsyncGenerator, Iterator, Mapping, Sequence
 from contextlib import closing, contextmanager, suppress
 from datetime import datetime
@@ -25,12 +26,18 @@ from photo_pipeline.storage.blobs import (
     SHARED_FOLDERS,
     Fetched,
     checked_key,
+    on_pause,
     without_sizes,
 )
 from photo_pipeline.storage.buffered_upload import BufferedUpload
 from photo_pipeline.storage.local import durable
 from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.storage.local.thread_batches import ThreadBatches
+
+# A thread call costs more CPU time than reading a cached chunk, so each call reads several chunks.
+_FIRST_CHUNKS: Final = 3
+_MAX_CHUNKS_PER_CALL: Final = 8
+MAX_PAUSE_S: Final = 0.1  # then they are dropped, so that a paused download takes little memory
 
 _REMOVE_ATTEMPTS: Final = 3
 _NAMES_PER_LISTING: Final = 2000  # about 200 kB
@@ -42,7 +49,7 @@ class FileBlobs:
 
     def __init__(self, root: Path) -> None:
         self._root = root
-        self._reads = ThreadBatches[tuple[FileIO, bytes, int]]()
+        self._reads = ThreadBatches[tuple[FileIO, deque[bytes], int]]()
 
     def upload(self) -> BufferedUpload:
         create = partial(_create_temporary, self._root / durable.TEMPORARY)
@@ -66,13 +73,22 @@ class FileBlobs:
     async def fetch(self, key: str, start: int = 0, stop: int | None = None) -> Fetched:
         with _reading(key):
             path = f"{self._root}/{checked_key(key)}"
-            file, chunk, size = await self._reads.call(partial(_begin_read, path, start, stop))
+            file, chunks, size = await self._reads.call(partial(_begin_read, path, start, stop))
+            if file.closed:  # most pictures are one chunk
+                yield chunks[0], size
+                return
+            end = _end(size, stop)
             with closing(file):
-                yield chunk, size
-                while not file.closed:  # _read_chunk closes it after the last chunk
-                    start += len(chunk)
-                    chunk = await asyncio.to_thread(_read_chunk, file, size, start, stop)
-                    yield chunk, size
+                while chunks:
+                    taken = 0
+                    with on_pause(MAX_PAUSE_S, chunks.clear):
+                        while chunks:
+                            taken += 1
+                            start += len(chunks[0])
+                            yield chunks.popleft(), size
+                    if start < end:
+                        count = min(2 * taken, _MAX_CHUNKS_PER_CALL)  # few for a slow reader
+                        chunks = await asyncio.to_thread(_read_chunks, file, start, end, count)
 
     async def write(self, key: str, data: bytes) -> None:
         await self.write_all({key: data})
@@ -160,25 +176,38 @@ class FileBlobs:
             return await asyncio.to_thread(_free_bytes, self._root)
 
 
-def _begin_read(path: str, start: int, stop: int | None) -> tuple[FileIO, bytes, int]:
-    """Return the file, its first chunk and its size, so that a small file needs one thread call."""
+def _begin_read(path: str, start: int, stop: int | None) -> tuple[FileIO, deque[bytes], int]:
+    """Return the file, its first chunks and its size, so that a small file needs one thread call.
+
+    The file is closed already if the range has only one chunk, which may be empty.
+    """
     file = FileIO(path)
     try:
         size = os.fstat(file.fileno()).st_size
-        return file, _read_chunk(file, size, start, stop), size
+        end = _end(size, stop)
+        chunks = _read_chunks(file, start, end, _FIRST_CHUNKS)
     except OSError:
         file.close()
         raise
-
-
-def _read_chunk(file: FileIO, size: int, start: int, stop: int | None) -> bytes:
-    """Return the chunk at *start*, and close the file after the last one."""
-    end = size if stop is None else min(size, stop)
-    bytes_left = max(0, end - start)
-    chunk = os.pread(file.fileno(), min(bytes_left, CHUNK_BYTES), start)
-    if len(chunk) == bytes_left or not chunk:
+    if end - start <= CHUNK_BYTES:
         file.close()
-    return chunk
+    return file, chunks or deque([b""]), size
+
+
+def _end(size: int, stop: int | None) -> int:
+    return size if stop is None else min(size, stop)
+
+
+def _read_chunks(file: FileIO, start: int, end: int, count: int) -> deque[bytes]:
+    """Return up to *count* chunks from *start* on; none if the file has become shorter."""
+    chunks = deque[bytes]()
+    while start < end and len(chunks) < count:
+        chunk = os.pread(file.fileno(), min(end - start, CHUNK_BYTES), start)
+        if not chunk:
+            break
+        chunks.append(chunk)
+        start += len(chunk)
+    return chunks
 
 
 def _create_temporary(folder: Path) -> FileIO:

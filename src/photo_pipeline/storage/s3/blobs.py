@@ -5,8 +5,9 @@ import os
 import re
 import tempfile
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import aclosing, contextmanager, suppress
 from datetime import datetime, timedelta
+from functools import partial
 from io import FileIO
 from pathlib import Path
 from typing import BinaryIO, Final, NamedTuple
@@ -35,6 +36,7 @@ from photo_pipeline.storage.local import durable
 from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.storage.s3.connection import S3Folder
 from photo_pipeline.storage.s3.errors import s3_errors
+from photo_pipeline.storage.s3.pausable_read import PausableRead
 from photo_pipeline.storage.s3.versions import Versions
 
 log = structlog.get_logger()
@@ -141,7 +143,7 @@ class S3Blobs:
         with os_errors(f"a temporary copy of {key}"), _temporary_file() as file:
             for chunk in self._chunks(key):
                 durable.write(file.fileno(), [chunk])
-            return reopened(file)
+            return reopened(file, buffered=False)  # a ZIP keeps several files open
 
     def _chunks(self, key: str) -> Iterator[bytes]:
         with s3_errors(key):
@@ -160,11 +162,18 @@ class S3Blobs:
         size = response.meta["size"]
         if not size:
             yield b"", size
+        read = PausableRead(response, partial(self._get_rest, key))
         with s3_errors(key):
-            async for chunk in response.stream(CHUNK_BYTES):
-                # obstore treats the size as a minimum, so split larger chunks.
-                for offset in range(0, len(chunk), CHUNK_BYTES):
-                    yield chunk[offset : offset + CHUNK_BYTES], size
+            async with aclosing(read.chunks()) as chunks:
+                async for chunk in chunks:
+                    yield chunk, size
+
+    async def _get_rest(self, key: str, start: int, stop: int) -> obstore.GetResult:
+        """Continue a read. Raise no MissingBlobError, which would say that it has not begun."""
+        with suppress(MissingBlobError):
+            if response := await self._get_range(key, start, stop):
+                return response
+        raise BlobUnavailableError(f"S3: {key} was deleted while it was read")
 
     async def _get_range(self, key: str, start: int, stop: int | None) -> obstore.GetResult | None:
         """Request a range of a blob; return None for a range without bytes, which S3 refuses."""

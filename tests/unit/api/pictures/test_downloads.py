@@ -1,23 +1,21 @@
 """Many pictures in one ZIP file."""
 
-import asyncio
 import io
 from collections.abc import AsyncGenerator, Callable
-from typing import Any
+from typing import Any, BinaryIO
 from zipfile import ZipFile
 
 import pytest
-from aiohttp import ClientPayloadError
 
+from photo_pipeline.api.endpoints.pictures.caching import PRIVATE_CACHE
+from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile, original_file
 from photo_pipeline.api.endpoints.pictures.zipping import contents
-from photo_pipeline.api.endpoints.pictures.zipping import response as zipping_response
 from photo_pipeline.api.services.search import photo_choice
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError
 from support.api import Client
 from support.pipeline import World, make_photo
-from support.waiting import DEADLINE_S
 
 REMARKS = "missing photos.txt"
 
@@ -49,11 +47,11 @@ async def _download(client: Client, photos: object, **more: str) -> dict[str, by
 
 
 @pytest.mark.mongodb
-@pytest.mark.parametrize("kept", [0, contents.MAX_IN_MEMORY_BYTES])
+@pytest.mark.parametrize("kept", [0, contents.MAX_READ_AHEAD_BYTES])
 async def test_zip_keeps_names_and_lists_missing_photos(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch, kept: int
 ) -> None:
-    monkeypatch.setattr(contents, "MAX_IN_MEMORY_BYTES", kept)
+    monkeypatch.setattr(contents, "MAX_READ_AHEAD_BYTES", kept)
     same = [await _finished(world, filename="Hafen.jpeg", folder="Island") for _ in range(2)]
     held = await _finished(world, filename="held.jpg")
     moderation = Moderation(gate=Gate.HOLD, verdict=Verdict.REJECTED)
@@ -110,19 +108,19 @@ async def test_a_search_that_finds_too_much_is_refused(
 async def test_a_short_failure_of_the_storage_does_no_harm(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    photo, read, failures = await _finished(world), world.blobs.stream, 0
+    photo, open_file, attempts = await _finished(world), world.blobs.open, 0
 
-    async def unsteady(key: str, start: int = 0, stop: int | None = None) -> AsyncGenerator[bytes]:
-        nonlocal failures
-        async for chunk in read(key, start, stop):
-            failures += 1
-            yield chunk[:2]
+    async def unsteady(key: str) -> BinaryIO:
+        nonlocal attempts
+        attempts += 1
+        if attempts % contents.MAX_ATTEMPTS:
             raise BlobUnavailableError
+        return await open_file(key)
 
-    monkeypatch.setattr(world.blobs, "stream", unsteady)
+    monkeypatch.setattr(world.blobs, "open", unsteady)
     monkeypatch.setattr(contents, "backoff_s", lambda _: 0)
     assert await _download(client, {"ids": [photo.id]}) == {"photo.jpg": b"photo"}
-    assert failures == 6
+    assert attempts == 2 * contents.MAX_ATTEMPTS
 
 
 async def test_a_download_ends_without_a_zip_if_the_storage_is_down(
@@ -130,11 +128,10 @@ async def test_a_download_ends_without_a_zip_if_the_storage_is_down(
 ) -> None:
     photos = [await _finished(world) for _ in range(2)]
 
-    async def down(*_: object) -> AsyncGenerator[bytes]:
+    async def down(*_: object) -> BinaryIO:
         raise StorageDownError
-        yield b""
 
-    monkeypatch.setattr(world.blobs, "stream", down)
+    monkeypatch.setattr(world.blobs, "open", down)
     monkeypatch.setattr(contents, "backoff_s", lambda _: 0)
     body = {"photos": {"ids": [photo.id for photo in photos]}}
     async with client.post("/photos/download", json=body) as response:
@@ -155,7 +152,7 @@ def _after_first_header(monkeypatch: pytest.MonkeyPatch, change: Callable[[], An
     monkeypatch.setattr(contents.Zip, "stream", paused)
 
 
-@pytest.mark.parametrize("kept", [0, contents.MAX_IN_MEMORY_BYTES], ids=["large", "small"])
+@pytest.mark.parametrize("kept", [0, contents.MAX_READ_AHEAD_BYTES], ids=["large", "small"])
 async def test_access_is_checked_per_file_and_a_started_file_completes(
     world: World, client: Client, monkeypatch: pytest.MonkeyPatch, kept: int
 ) -> None:
@@ -172,7 +169,7 @@ async def test_access_is_checked_per_file_and_a_started_file_completes(
         preset = withheld.preset.model_copy(update={"withheld": ("original",)})
         await world.photos.become(withheld.model_copy(update={"preset": preset}))
 
-    monkeypatch.setattr(contents, "MAX_IN_MEMORY_BYTES", kept)
+    monkeypatch.setattr(contents, "MAX_READ_AHEAD_BYTES", kept)
     _after_first_header(monkeypatch, change)
     body = {"photos": {"ids": [photo.id for photo in photos]}}
     async with client.post("/photos/download", json=body) as sent:
@@ -182,21 +179,24 @@ async def test_access_is_checked_per_file_and_a_started_file_completes(
     assert files.read(REMARKS).decode("utf-8-sig").startswith("3 of 5 photos are missing")
 
 
-async def test_stalled_reader_is_disconnected(
-    world: World, client: Client, monkeypatch: pytest.MonkeyPatch
+async def test_abandoned_zip_closes_the_files_that_it_has_opened_ahead(
+    world: World, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    photo, ended = await _finished(world), asyncio.Event()
+    ids = [(await _finished(world)).id for _ in range(contents.MAX_READ_AHEAD + 2)]
+    opened: list[io.BytesIO] = []
 
-    async def endless(_: contents.Zip) -> AsyncGenerator[bytes]:
-        try:
-            while True:
-                yield bytes(contents.MAX_IN_MEMORY_BYTES)
-        finally:
-            ended.set()
+    async def open_file(key: str) -> io.BytesIO:
+        opened.append(io.BytesIO(world.blobs.data[key]))
+        return opened[-1]
 
-    monkeypatch.setattr(contents.Zip, "stream", endless)
-    monkeypatch.setattr(zipping_response, "MAX_STALL_S", 0.05)
-    async with client.post("/photos/download", json={"photos": {"ids": [photo.id]}}) as sent:
-        await asyncio.wait_for(ended.wait(), DEADLINE_S)
-        with pytest.raises(ClientPayloadError):
-            await sent.read()
+    async def find(photo: Photo) -> StoredFile:
+        return original_file(photo, PRIVATE_CACHE)
+
+    monkeypatch.setattr(world.blobs, "open", open_file)
+    chunks = contents.Zip(photos=world.photos, blobs=world.blobs, photo_ids=ids, find=find).stream()
+    await anext(chunks)
+    assert len(opened) == contents.MAX_READ_AHEAD + 1
+
+    await chunks.aclose()
+
+    assert all(each.closed for each in opened)

@@ -116,24 +116,29 @@ async def _send(
     stop = part.stop if part.partial else None
     async with aclosing(request.app[SERVICES].blobs.fetch(file.key, part.start, stop)) as chunks:
         # Read before sending the status line, so that a missing file still gives a 404.
-        first_chunk, file_size = await anext(chunks)
+        chunk, file_size = await anext(chunks)
         _checked_size(file, file_size)
         if part.partial:
             headers[hdrs.CONTENT_RANGE] = f"bytes {part.start}-{part.stop - 1}/{file_size}"
         body_length = (stop or file_size) - part.start
-        if len(first_chunk) == body_length:
+        if len(chunk) == body_length:
             # The body is complete, and a plain Response saves a system call.
-            return with_policy(
-                web.Response(status=status, body=first_chunk, headers=headers), file.cache
-            )
+            return with_policy(web.Response(status=status, body=chunk, headers=headers), file.cache)
         response = with_policy(web.StreamResponse(status=status, headers=headers), file.cache)
         response.content_length = body_length
-        await response.prepare(request)
-        await response.write(first_chunk)
+        await begin_stream(request, response)
+        await response.write(chunk)
         async for chunk, _ in chunks:
             await response.write(chunk)
     await response.write_eof()
     return response
+
+
+async def begin_stream(request: web.Request, response: web.StreamResponse) -> None:
+    """Send the headers. Make each write wait for its last byte, so that it keeps only one chunk."""
+    if request.transport:
+        request.transport.set_write_buffer_limits(high=0)
+    await response.prepare(request)
 
 
 def _checked_size(file: StoredFile, size: int | None) -> int:

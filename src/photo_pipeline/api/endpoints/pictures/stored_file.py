@@ -1,6 +1,7 @@
 """The stored files of a photo, with the headers that they are served with."""
 
 from dataclasses import dataclass
+from functools import lru_cache
 from pathlib import PurePath
 from typing import Final
 from urllib.parse import quote
@@ -70,6 +71,7 @@ class StoredFile:
         }
 
 
+@lru_cache  # most pictures have one of a few names
 def content_disposition(kind: str, name: str) -> str:
     # filename is the ASCII fallback for old clients (RFC 6266, appendix D).
     encoded = quote(name, safe="")

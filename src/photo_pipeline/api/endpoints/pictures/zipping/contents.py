@@ -1,16 +1,17 @@
 """Read the pictures of many photos, and write them into a ZIP file.
 
 Each file is read completely before it is added, so its checksum is known in advance. A file that
-cannot be read is left out, and listed in a text file at the end. Each file stays open or in memory
-until it is sent, so that deleting its photo meanwhile does not break the ZIP.
+cannot be read is left out, and listed in a text file at the end. Each file stays open until it is
+sent, so that deleting its photo meanwhile does not break the ZIP. A paused download keeps no whole
+file in memory, and only one status document.
 """
 
 import asyncio
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import ExitStack, aclosing, suppress
+from contextlib import ExitStack, aclosing, closing, suppress
 from dataclasses import dataclass
-from io import BytesIO
+from hashlib import sha256
 from itertools import batched
 from pathlib import PurePath
 from typing import BinaryIO, Final
@@ -35,10 +36,9 @@ log = structlog.get_logger()
 
 MAX_READ_AHEAD: Final = 4
 """This many files are read while another one is sent, to hide the latency of the storage."""
-MAX_IN_MEMORY_BYTES: Final = 1024 * 1024
-"""Files up to this size are read ahead into memory, which covers most pictures for websites. A
-larger file is opened only at its turn, because opening it from S3 makes a temporary copy. Each
-download thus needs at most 5 MiB and one open file, so many slow clients can be served at once."""
+MAX_READ_AHEAD_BYTES: Final = 1024 * 1024
+"""Files up to this size are opened ahead, which covers most pictures for websites. A larger file is
+opened only at its turn, because opening it from S3 makes a temporary copy."""
 MAX_ATTEMPTS: Final = 4  # per file, while the storage is unavailable
 
 _FATAL_ERRORS: Final = (errors.StoreUnavailableError, errors.StorageDownError)
@@ -54,7 +54,6 @@ Find = Callable[[Photo], Awaitable[StoredFile]]
 class _OpenFile:
     """A file that is ready to be sent. The receiver must close *content*."""
 
-    photo: Photo
     file: StoredFile
     crc: int
     content: BinaryIO
@@ -65,9 +64,19 @@ class _Prefetched:
     """The result of reading ahead. *opened* is set only for a small file that was read."""
 
     photo_id: str
-    photo: Photo | None  # as it was when the file was prefetched
+    digest: bytes | None = None  # of the status document, when the file was prefetched
     file: StoredFile | None = None
     opened: _OpenFile | None = None
+
+    def close(self) -> None:
+        if self.opened:
+            self.opened.content.close()
+
+
+@dataclass(frozen=True, slots=True)
+class _Member:
+    photo: Photo
+    opened: _OpenFile
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,17 +134,16 @@ class Zip:
                 if isinstance(member, _Missing):
                     missing.append(member)
                     continue
-                with member.content:
-                    extension = PurePath(member.file.name).suffix
-                    name = file_name(member.photo.filename, extension)
-                    name = names.add(name, member.photo.folder)
-                    if member.file.is_stand_in:
+                photo, opened = member.photo, member.opened
+                with opened.content:
+                    name = file_name(photo.filename, PurePath(opened.file.name).suffix)
+                    name = names.add(name, photo.folder)
+                    if opened.file.is_stand_in:
                         stand_ins.append(name)
-                    yield writer.begin(
-                        name, file_time(member.photo), size=member.file.size, crc=member.crc
-                    )
-                    while chunk := await _next_chunk(member.content):
-                        yield chunk
+                    size = opened.file.size
+                    yield writer.begin(name, file_time(photo), size=size, crc=opened.crc)
+                    for _ in range(0, size, CHUNK_BYTES):
+                        yield await _in_thread(opened.content.read, CHUNK_BYTES)
         if missing or stand_ins:
             text = _remarks(missing, stand_ins, len(self.photo_ids))
             name = names.add(_REMARKS_FILE)
@@ -143,44 +151,52 @@ class Zip:
             yield text
         yield writer.end()
 
-    async def _members(self) -> AsyncGenerator[_OpenFile | _Missing]:
+    async def _members(self) -> AsyncGenerator[_Member | _Missing]:
         """Yield each photo's file, or the reason why it is missing, in order."""
         reading = deque[asyncio.Task[_Prefetched]]()
         try:
-            async for photo_id, photo in documents(self.photos, self.photo_ids):
-                reading.append(asyncio.create_task(self._read_ahead(photo_id, photo)))
+            for photo_id in self.photo_ids:
+                reading.append(asyncio.create_task(self._read_ahead(photo_id)))
                 if len(reading) > MAX_READ_AHEAD:
                     yield await self._take_oldest(reading)
             while reading:
                 yield await self._take_oldest(reading)
         finally:
             await cancel_all(*reading)
+            for task in reading:
+                if not task.cancelled() and not task.exception():
+                    task.result().close()
 
-    async def _take_oldest(self, reading: deque[asyncio.Task[_Prefetched]]) -> _OpenFile | _Missing:
+    async def _take_oldest(self, reading: deque[asyncio.Task[_Prefetched]]) -> _Member | _Missing:
         prefetched = await reading.popleft()
-        return await self._recheck(prefetched)
+        with closing(prefetched):
+            return await self._recheck(prefetched)
 
-    async def _read_ahead(self, photo_id: str, photo: Photo | None) -> _Prefetched:
+    async def _read_ahead(self, photo_id: str) -> _Prefetched:
         """Find the file, and read it if it is small. ``_recheck`` reports any error later."""
-        prefetched = _Prefetched(photo_id, photo)
+        prefetched = _Prefetched(photo_id)
         with suppress(errors.PhotoPipelineError):
-            existing = _existing(photo_id, photo)
-            prefetched.file = await self.find(existing)
-            if prefetched.file.size <= MAX_IN_MEMORY_BYTES:
-                prefetched.opened = await self._read(existing, prefetched.file)
+            photo = await self.photos.get(photo_id)
+            prefetched.digest = _digest(photo)
+            prefetched.file = await self.find(photo)
+            if prefetched.file.size <= MAX_READ_AHEAD_BYTES:
+                prefetched.opened = await self._read(prefetched.file)
         return prefetched
 
-    async def _recheck(self, prefetched: _Prefetched) -> _OpenFile | _Missing:
+    async def _recheck(self, prefetched: _Prefetched) -> _Member | _Missing:
         """Return the picture that the status document allows now, or why there is none.
 
         With a slow client, the photo may have changed since its file was read ahead.
         """
-        photo = prefetched.photo
+        photo = None
         try:
             photo = await self.photos.get(prefetched.photo_id)
-            if photo != prefetched.photo or prefetched.file is None:
+            if _digest(photo) != prefetched.digest:
                 return await self._find_and_read(photo)
-            return prefetched.opened or await self._find_and_read(photo, prefetched.file)
+            if opened := prefetched.opened:
+                prefetched.opened = None  # from now on, the member's receiver closes it
+                return _Member(photo, opened)
+            return await self._find_and_read(photo, prefetched.file)
         except _FATAL_ERRORS:
             raise
         except errors.PhotoPipelineError as error:
@@ -190,47 +206,32 @@ class Zip:
             reason = visible_message(error, current_end_user())
             return _Missing(photo.filename if photo else prefetched.photo_id, reason)
 
-    async def _find_and_read(self, photo: Photo, known_file: StoredFile | None = None) -> _OpenFile:
+    async def _find_and_read(self, photo: Photo, known_file: StoredFile | None = None) -> _Member:
         try:
             file = known_file or await self.find(photo)
-            return await self._read(photo, file)
+            return _Member(photo, await self._read(file))
         except errors.MissingBlobError:  # a new run may have replaced the file
             photo = await self.photos.get(photo.id)
             file = await self.find(photo)
-            return await self._read(photo, file)
+            return _Member(photo, await self._read(file))
 
-    async def _read(self, photo: Photo, file: StoredFile) -> _OpenFile:
+    async def _read(self, file: StoredFile) -> _OpenFile:
         with ExitStack() as on_error:
             content = on_error.enter_context(await self._open(file))
-            crc = 0
-            while chunk := await _next_chunk(content):
-                crc = crc32(chunk, crc)
+            crc = await _in_thread(_checksum, content)
             if (size := content.tell()) != file.size:
                 raise errors.MissingBlobError(f"the stored file has {size} of {file.size} bytes")
             content.seek(0)
             on_error.pop_all()  # no error, so leave the file open
-        return _OpenFile(photo, file, crc, content)
+        return _OpenFile(file, crc, content)
 
     async def _open(self, file: StoredFile) -> BinaryIO:
-        """Open a large file, or read a small file into memory. Retry if the storage fails."""
-        buffer = BytesIO()
-        failures = 0
-        while True:
-            try:
-                if file.size > MAX_IN_MEMORY_BYTES:
-                    return await self.blobs.open(file.key)
-                start = buffer.tell()  # a retry resumes after the bytes already read
-                async with aclosing(self.blobs.stream(file.key, start, file.size)) as chunks:
-                    async for chunk in chunks:
-                        buffer.write(chunk)
-            except errors.BlobUnavailableError:
-                failures += 1
-                if failures >= MAX_ATTEMPTS:
-                    raise
-                await asyncio.sleep(backoff_s(failures))
-            else:
-                buffer.seek(0)
-                return buffer
+        """Open *file*, and retry if the storage fails."""
+        for failures in range(1, MAX_ATTEMPTS):
+            with suppress(errors.BlobUnavailableError):
+                return await self.blobs.open(file.key)
+            await asyncio.sleep(backoff_s(failures))
+        return await self.blobs.open(file.key)
 
 
 async def documents(
@@ -243,11 +244,20 @@ async def documents(
             yield photo_id, by_id.get(photo_id)
 
 
-async def _next_chunk(content: BinaryIO) -> bytes:
-    if isinstance(content, BytesIO):
-        return content.read(CHUNK_BYTES)
+def _digest(photo: Photo) -> bytes:
+    return sha256(repr(photo.model_dump()).encode()).digest()
+
+
+def _checksum(content: BinaryIO) -> int:
+    crc = 0
+    while chunk := content.read(CHUNK_BYTES):
+        crc = crc32(chunk, crc)
+    return crc
+
+
+async def _in_thread[Argument, T](read: Callable[[Argument], T], argument: Argument) -> T:
     with os_errors("a file for the ZIP"):
-        return await asyncio.to_thread(content.read, CHUNK_BYTES)
+        return await asyncio.to_thread(read, argument)
 
 
 def _existing(photo_id: str, photo: Photo | None) -> Photo:
