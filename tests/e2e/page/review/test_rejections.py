@@ -17,6 +17,7 @@ from support.page_service import picture
 from support.pipeline import World, make_photo
 
 FLAGGED = Moderation(gate=Gate.HOLD, verdict=Verdict.REVIEW, score=0.6, band="review")
+NO_PICTURE = "it has no picture that may be served."  # the photos of these tests lack renditions
 FACTS = {
     "unsafe": {"score": 0.6, "band": "review"},
     "detectors": {"unsafe": {"status": "run", "thresholds": {"review": 0.5, "block": 0.9}}},
@@ -90,7 +91,7 @@ async def test_photo_is_rejected_and_later_approved_again(site: Site, page: Page
 
     await page.reload()
     await page.get_by_role("button", name="Undo rejection").click()
-    await site.says("1 photo is public.")
+    await site.says(f"1 photo is still not public: {NO_PICTURE}")
     assert (await site.states(photo), len(site.world.blocklist.pictures)) == (["approved"], 0)
 
 
@@ -159,7 +160,7 @@ async def test_all_matches_are_rejected_up_to_a_limit(site: Site, page: Page) ->
     assert await site.states(*own, other) == [*["rejected"] * 3, "served"]
 
     await page.get_by_role("button", name="Undo").click()  # they are copies of one file
-    await site.says("3 photos are public.")
+    await site.says(f"3 photos are still not public, each because {NO_PICTURE}")
     assert not site.world.blocklist.pictures
 
 
@@ -205,7 +206,7 @@ async def test_review_shows_the_owner_and_earlier_rejections(
     await page.get_by_role("link", name="Show all rejections").click()
     await expect(page.locator(".log b")).to_have_text(["old.jpg"])
     await page.get_by_role("button", name="Undo the decision on old.jpg").click()
-    await expect(page.locator(".log li")).to_contain_text("1 photo is public.")
+    await expect(page.locator(".log li")).to_contain_text(NO_PICTURE)
     assert await site.states(old) == ["approved"]
     assert seen.complaints == []
 
