@@ -52,7 +52,7 @@ _OUTPUTS: Final = ("json", "text")
 _SETTINGS_FILE: Final = "data/site/settings.env"
 _APPLY: Final = re.compile(r"`\./photo-pipeline up`|#apply-a-setting\)")
 _BLOCK: Final = re.compile(r"((?:^(?!```).+\n)*)\n```(\w+)\n((?s:.*?))^```$", re.MULTILINE)
-_FILE: Final = re.compile(r"`((?:\$SITE/|data/site/)?[\w-]+\.(?:py|m?js|html|toml|csv))`")
+_FILE: Final = re.compile(r"`((?:\$SITE/|data/site/)?[\w-]+\.(?:py|m?js|ts|html|toml|csv))`")
 _PORT: Final = re.compile(r"(?:(?<=:)|(?<=port=)|(?<=listen\())(?:8000|3000)\b")
 _TAGS: Final = re.compile(r'("tags":\\\[[^]]+)(?=\\\])')  # in an escaped text
 _SHARED_TABLE: Final = re.compile(r'^\["\*"\].*\n(?P<lines>(?:(?!\[).*\n)*)', re.MULTILINE)

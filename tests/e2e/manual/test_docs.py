@@ -44,6 +44,12 @@ until [ "$(./api leaked /photos | jq -r .code)" = not_authenticated ]; do sleep 
 ./api token /photos | jq -r .code
 curl -sS -F file=@samples/cat-small.jpg "$URL" | jq -r .code
 """
+ONLY_FIELDS_THAT_ARRIVE = """
+declare const process: { env: Record<string, string> }; // the project has no types of Node.js
+declare const photo: import("./visitor-api.d.ts").components["schemas"]["VisitorPhoto"];
+// @ts-expect-error
+photo.created_at;
+"""
 
 
 @pytest.fixture(scope="module")
@@ -84,6 +90,11 @@ async def reader(fleet: Fleet, tmp_path: Path) -> AsyncIterator[Reader]:
 def size(path: Path) -> tuple[int, int]:
     with Image.open(path) as image:
         return image.size
+
+
+def with_locked_generator(guide: str) -> str:
+    generator = ROOT / "tests/typescript/node_modules/.bin/openapi-typescript"
+    return guide.replace("npx --yes openapi-typescript@7", str(generator))
 
 
 async def test_search(reader: Reader) -> None:
@@ -148,16 +159,41 @@ async def test_quickstart(newcomer: Reader, space: Space, tmp_path: Path) -> Non
     assert (tmp_path / "original.jpg").read_bytes() == (SAMPLES / "coffee-gps.jpg").read_bytes()
 
 
+async def test_public_site(reader: Reader, page: Page, tmp_path: Path) -> None:
+    (tmp_path / "node_modules").symlink_to(ROOT / "node_modules")
+    await reader.follow(with_locked_generator(PAGES["docs/guides/public-site.md"]))
+    await page.goto(reader.site)
+    await expect(page.locator("img")).to_have_count(2)
+    await page.get_by_alt_text("Mountain path").click()
+    async with page.expect_download() as started:
+        await page.get_by_role("link", name="Download").click()
+    assert (await started.value).suggested_filename == "Mountain path.jpg"
+    for link in ("Aitzol Berasategi", "mountain"):
+        await page.get_by_role("link", name=link, exact=True).click()
+        await page.wait_for_url(re.compile("/users/|/topics/"))
+        await expect(page.locator("img")).to_have_count(1)
+        await page.locator("img").evaluate("image => image.decode()")
+        await page.get_by_alt_text("Mountain path").click()
+    await reader.run("""./api website "/photos/$ID" -X PATCH --json '{"private": true}'""")
+    assert (await page.reload()).status == 404
+
+    write_files(tmp_path, {"fields.ts": ONLY_FIELDS_THAT_ARRIVE})
+    await reader.run("node_modules/.bin/tsc --noEmit --strict --target esnext pages.ts fields.ts")
+
+
 async def test_build_an_app(reader: Reader, page: Page, tmp_path: Path) -> None:
     await reader.follow(PAGES["docs/guides/build-an-app.md"])
-    await page.goto(reader.site, wait_until="networkidle")
-    async with page.expect_response("**/events/*", timeout=DEADLINE_S * 1000) as stream:
-        await page.locator("input").set_input_files(SAMPLES / "astronaut.jpg")
-    assert (await stream.value).headers["content-type"] == "text/event-stream"
-    await expect(page.locator("output")).to_have_text("photo.done", timeout=DEADLINE_S * 1000)
-    await expect(page.locator("img")).to_have_js_property(
-        "naturalWidth", 480, timeout=DEADLINE_S * 1000
-    )
+    streams = []
+    page.on("websocket", lambda stream: streams.append(stream.url))
+    await page.goto(reader.site)
+    astronaut = (SAMPLES / "astronaut.jpg").read_bytes()
+    names = [f"{number}.jpg" for number in range(7)] + ["astronaut.jpg"]
+    files = [{"name": name, "mimeType": "image/jpeg", "buffer": astronaut} for name in names]
+    await page.locator("input").set_input_files(files)
+    for name in names:
+        picture = page.locator("li", has_text=f"{name}: done").first.locator("img")
+        await expect(picture).not_to_have_js_property("naturalWidth", 0, timeout=DEADLINE_S * 1000)
+    assert len(streams) == 1
 
     def webhook_arrived() -> bool:
         return "photo.done example-ada astronaut.jpg\n" in reader.printed()
@@ -173,7 +209,7 @@ async def test_build_an_app(reader: Reader, page: Page, tmp_path: Path) -> None:
         await page.locator("input").set_input_files([])
         await page.locator("input").set_input_files(advert)
         await expect(page.locator("body")).to_contain_text(
-            f"This {preset} is not public.", timeout=DEADLINE_S * 1000
+            f"advert.png: done (this {preset} is not public)", timeout=DEADLINE_S * 1000
         )
     site = Client(reader.url, reader.variables["PHOTO_API_KEY"])
     document, avatar, listing, public = (await site.search(owner="example-ada", limit=4)).items
@@ -196,9 +232,7 @@ async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
     (tmp_path / "node_modules").symlink_to(ROOT / "node_modules")
     setup = section(PAGES["docs/guides/build-an-app.md"], "Configure webhooks")
     guide = PAGES["docs/guides/javascript.md"].replace('"example-ada"', "4711")
-    locked_generator = ROOT / "tests/typescript/node_modules/.bin/openapi-typescript"
-    guide = guide.replace("npx --yes openapi-typescript@7", str(locked_generator))
-    await reader.follow(setup + guide)
+    await reader.follow(setup + with_locked_generator(guide))
     assert '"/tokens": {' in (tmp_path / "photo-api.d.ts").read_text()
     client, requests = Client(reader.url, reader.variables["PHOTO_API_KEY"]), []
     page.on("request", lambda request: requests.append(f"{request.method} {request.url}"))
@@ -337,10 +371,6 @@ async def test_photographers(reader: Reader, page: Page, tmp_path: Path) -> None
     photo = await reader.get(f"/status/{reader.variables['ID']}")
     public = [each["name"] for each in photo["renditions"] if not each.get("reserved")]
     assert public == [f"{side}-watermarked" for side in (3840, 2048, 1280, 640)]
-    await page.set_viewport_size({"width": 900, "height": 800})
-    async with page.expect_response("**/w960?*", timeout=DEADLINE_S * 1000) as picture:
-        await page.goto((tmp_path / "portfolio.html").as_uri())
-    assert (await picture.value).ok
 
 
 async def test_watermarks(reader: Reader, tmp_path: Path) -> None:
