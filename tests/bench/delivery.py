@@ -43,18 +43,16 @@ from photo_pipeline.storage.mongo.queries.summaries import MAX_KEPT
 
 CASES: Final = ("rendition", "304", "size", "signed", "open", "guest", "list", "pages", "library")
 """``list`` repeats one page, and ``pages`` lists more photos than the API keeps summaries of.
-``pages`` also measures a second API, which gets an owner's token. Both cases also measure APIs that
-are asked for ``public=true`` and for ``view=visitor``. The last two cases add photos to the
+``pages`` also measures a second API, which gets an owner's token. Both also measure an API that
+is asked for ``public=true``; ``feed.py`` has visitors. The last two cases add photos to the
 database. ``guest`` measures the same pictures with signed URLs, and with those of a share."""
 
 COMPARED: Final = (
     ("ours", "before"),
     ("token", "before"),
     ("public", "ours"),
-    ("visitor", "public"),
     ("guest", "ours"),
 )
-VIEWS: Final = {"public": "&public=true", "visitor": "&view=visitor"}
 
 PHOTOS: Final = 24
 LISTED: Final = 50
@@ -271,10 +269,10 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
             if case == "guest":
                 guest_views = await library.guest_views(apis["ours"])
                 loads["guest"] = Load([apis["ours"].process.pid], guest_views, [servers.mongod.pid])
-            for name, terms in VIEWS.items() if case in ("list", "pages") else ():
+            if case in ("list", "pages"):
                 other = await enter(running("api", space, http))  # as for the token below
-                pages = await library.pages(other, len(views[case, "ours"]), terms=terms)
-                loads[name] = Load([other.process.pid], pages, [servers.mongod.pid])
+                pages = await library.pages(other, len(views[case, "ours"]), terms="&public=true")
+                loads["public"] = Load([other.process.pid], pages, [servers.mongod.pid])
             if case == "pages":  # another process, so that it reuses no summaries of "ours"
                 other = await enter(running("api", space, http))
                 pages = await library.pages(other, PAGED // LISTED, token)

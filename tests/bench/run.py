@@ -30,6 +30,7 @@ VNNI_FLAGS: Final = frozenset({"avx512_vnni", "avx_vnni", "asimddp"})
 _FEW: Final = "--rounds 1 --photos 8"
 PARTS: Final = {
     "delivery": ("delivery.py", "--rounds 1 --requests 200 --library 1000"),
+    "feed": ("feed.py", "--rounds 1 --requests 4"),
     "first-view": ("first_view.py", "--rounds 1 --photos 1 --widths 640 --uploads 3"),
     "pipeline": ("system.py pipeline", _FEW),
     "models": ("system.py models", _FEW),

@@ -32,6 +32,12 @@ OTHERS: Final = {
     "floor": "Our stages without a queue",
 }
 
+FEED_CASES: Final = {
+    "crowd": "One page, 16 connections",
+    "popular": "16 pages, the first most often, 16 connections",
+    "new": "New pages, one connection",
+}
+
 ARRIVALS: Final = {
     "queue": "A full queue",
     "burst": "One owner's burst",
@@ -112,6 +118,14 @@ def _delivery(results: Results) -> str:
         for title, c in delivery_rows(results).items()
     )
     return _table(("CPU per request", "Server, ms", "MongoDB, ms", "Times bare aiohttp"), rows)
+
+
+def _feed(results: Results) -> str:
+    rows = []
+    for case, title in FEED_CASES.items():
+        costs = (results["feed"]["cases"][case][order] for order in ("published", "newest"))
+        rows.append((title, *(f"{c['server_ms']:.1f} + {c['database_ms']:.1f}" for c in costs)))
+    return _table(("API + MongoDB per page, ms", "`order=published`", "`order=newest`"), rows)
 
 
 def _first_view(results: Results) -> str:
@@ -516,6 +530,7 @@ def _table(heads: Sequence[str], rows: Iterable[Sequence[str]], align: str = "--
 BLOCKS: Final[Mapping[str, Callable[[Results], str]]] = {
     "conditions": _conditions,
     "delivery": _delivery,
+    "feed": _feed,
     "first_view": _first_view,
     "formats": _formats,
     "picture_quality": _picture_quality,
