@@ -64,7 +64,7 @@ const field = (name) =>
       name,
       maxlength: MAX_LENGTH,
       dir: "auto",
-      pattern: name === "licence" ? " *https?://.+" : null,
+      ...(name === "licence" && { pattern: " *https?://.+" }),
       placeholder: t(`photo.texts.${name}.help`),
     }),
   );
