@@ -89,6 +89,7 @@ def measured(results: Mapping[str, Any]) -> dict[str, str]:
     own_kind = processor_kind(results["stages"])
     detect = mixed_ms(stages, "detect: and its models") / DETECT_FACTORS[own_kind]
     size = results["first-view"]["ours"]["sizes"]["cpu_ms"]["ours, watermarked"]
+    page = results["feed"]["cases"]["new"]["published"]
     times = {
         "`resize` per photo": round(mixed_ms(stages, "resize") + messages),
         "`watermark` per photo": round(mixed_ms(stages, "watermark") + messages),
@@ -96,6 +97,8 @@ def measured(results: Mapping[str, Any]) -> dict[str, str]:
         "`api` per photo": round(results["models"]["latency"][way]["upload_p50_ms"]),
         "`api` per picture request": round(view["server_ms"], 2),
         "MongoDB per picture request": round(view["database_ms"], 2),
+        "`api` per list": round(page["server_ms"]),
+        "MongoDB per list": round(page["database_ms"]),
     }
     cells = {name: f"{ms:g} ms" for name, ms in times.items()}
     cells |= _listener_cells(results["listeners"]["ours"])
@@ -171,6 +174,8 @@ def needs(given: Figures, uploads_per_day: float) -> Figures:
     }
     memory = sum(n * MEMORY_MIB[role] for role, n in {**processes, "others": OTHERS}.items())
     stored_kb = given["Status document"] + given["Indexes"] + given["Vector"]
+    lists = uploads * given["Lists per upload"]
+    list_ms = given["`api` per list"] + given["MongoDB per list"]
     return {
         "Uploads per second": uploads,
         "Uncached picture requests per second": views,
@@ -180,6 +185,7 @@ def needs(given: Figures, uploads_per_day: float) -> Figures:
         "Memory for the roles, GiB": memory / 1024,
         "RabbitMQ cores": cores("RabbitMQ"),
         "MongoDB cores": cores("MongoDB"),
+        "Further cores for lists": lists * list_ms / 1000 / utilization,
         "New files, GB a day": uploads_per_day * (given["Original"] + given["Renditions"]) / 1000,
         "New MongoDB data, GB a day": uploads_per_day * stored_kb / 1e6,
     }
@@ -232,12 +238,14 @@ def main() -> None:
     parser.add_argument(
         "--views", type=float, help="picture requests a day, of all photos together"
     )
+    parser.add_argument("--lists", type=float, help="requests for a page of 50 photos, a day")
     parser.add_argument("--hit-rate", type=float, help="the percentage that caches serve")
     parser.add_argument("--sizes", type=float, help="on-demand sizes that are made of each photo")
     arguments = parser.parse_args()
     pages = read_pages()
     if not arguments.uploads:
-        if any(each is not None for each in (arguments.views, arguments.hit_rate, arguments.sizes)):
+        options = (arguments.views, arguments.lists, arguments.hit_rate, arguments.sizes)
+        if any(each is not None for each in options):
             parser.error("a plan needs --uploads")
         pages = updated(pages, measured(json.loads(RESULTS.read_bytes())))
         for path, text in pages.items():
@@ -248,6 +256,8 @@ def main() -> None:
     given = inputs(pages)
     if arguments.views is not None:
         given["Picture requests per upload"] = arguments.views / arguments.uploads
+    if arguments.lists is not None:
+        given["Lists per upload"] = arguments.lists / arguments.uploads
     if arguments.hit_rate is not None:
         given["Cache hit rate"] = arguments.hit_rate
     if arguments.sizes is not None:
