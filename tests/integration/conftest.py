@@ -7,7 +7,6 @@ import pytest
 from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.photos import Photos
 from support import stored_photos
 from support.fakes.photos import FakePhotos
 from support.servers.processes import new_space
@@ -26,7 +25,7 @@ def no_detectors(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.fixture
-def photos(request: pytest.FixtureRequest) -> Photos:
+def photos(request: pytest.FixtureRequest) -> MongoPhotos:
     """Return the store of status documents, or its fake in a test with ``FAKE_AND_REAL``."""
     if getattr(request, "param", None) == "fake":
         return FakePhotos()

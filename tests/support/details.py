@@ -3,7 +3,7 @@
 from typing import Any
 
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, StageSlot
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from support.pipeline import make_photo
 
 
@@ -13,7 +13,7 @@ def tagged_photo(main: str, *details: str, label: str | None = None, **fields: A
     tags += [{"name": name, "score": 0.5, "detail": True} for name in details]
     facts = {"tags": tags, "labels": [{"name": label, "score": 0.6}] if label else []}
     stages = {RESIZE: StageSlot(), DETECT: StageSlot(facts=facts)}
-    return make_photo((RESIZE, DETECT), stages=stages, found=SearchTerms.of(facts), **fields)
+    return make_photo((RESIZE, DETECT), stages=stages, found=IndexedFacts.of(facts), **fields)
 
 
 def tagged_photos() -> dict[str, Photo]:

@@ -14,7 +14,7 @@ from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import Photo, PhotoError, Position, StageSlot, TimelineEntry
 from photo_pipeline.domain.values.moderation import BY_A_PERSON, WAITING, Gate, Moderation
 from photo_pipeline.domain.values.pipeline import PIPELINE
-from photo_pipeline.domain.values.search.terms import SearchTerms, bands
+from photo_pipeline.domain.values.search.terms import IndexedFacts, bands
 from photo_pipeline.domain.values.status import EventType, PhotoStatus, ReportKind, StageStatus
 from photo_pipeline.storage.mongo.client import Database, Document
 from photo_pipeline.storage.mongo.photo_changes import search_fields, short_sort_key
@@ -36,7 +36,7 @@ OWNERS = 7
 SCANNED = "1974-01-01T00:00:00"
 LOOK = "0f1e2d3c4b5a6978"
 SAME = "a" * 64
-RARE = SearchTerms(tags=("rare",), faces=9, colours=("pink",), hash=LOOK, bands=bands(LOOK))
+RARE = IndexedFacts(tags=("rare",), faces=9, colours=("pink",), hash=LOOK, bands=bands(LOOK))
 
 
 def _kinds(at: datetime) -> Iterator[Mapping[str, Any]]:

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from photo_pipeline.domain.messages.bodies import StatusEvent, latest_event
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.rules.changes import Change, photo_done, stage_done, stage_started
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.pipeline import STAGES, make_photo
 
 REVISIONS = 2 + 2 * len(STAGES)
@@ -15,13 +15,13 @@ REVISIONS = 2 + 2 * len(STAGES)
 class PhotoLifecycle:
     """A photo; each turn applies the next change and returns its status hint."""
 
-    def __init__(self, photos: Photos, photo: Photo) -> None:
+    def __init__(self, photos: MongoPhotos, photo: Photo) -> None:
         self.id = photo.id
         self._photos = photos
         self._changes = _changes()
 
     @classmethod
-    async def begin(cls, photos: Photos, photo: Photo | None = None) -> PhotoLifecycle:
+    async def begin(cls, photos: MongoPhotos, photo: Photo | None = None) -> PhotoLifecycle:
         photo = photo or make_photo()
         await photos.insert(photo)
         return cls(photos, photo)

@@ -18,8 +18,8 @@ from photo_pipeline.pipeline.stages import load
 from photo_pipeline.pipeline.worker.execution.recipe import recipe_hash
 from photo_pipeline.pipeline.worker.execution.stage_runner import StageRunner
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.operations.attribution import subject_for
-from photo_pipeline.storage.photos import Photos
 from support.fakes.executor import InlineExecutor
 from support.pipeline import make_photo
 
@@ -44,7 +44,7 @@ def small_photo(chance: Random) -> bytes:
 
 
 async def finished_photo(
-    photos: Photos,
+    photos: MongoPhotos,
     blobs: Blobs,
     data: bytes,
     signer: Certificate | None = None,
@@ -74,7 +74,7 @@ async def finished_photo(
     return photo
 
 
-async def replaced(photos: Photos, blobs: Blobs, photo: Photo, name: str, data: bytes) -> None:
+async def replaced(photos: MongoPhotos, blobs: Blobs, photo: Photo, name: str, data: bytes) -> None:
     """Replace the bytes of a rendition, and record their size and SHA-256 in the document."""
     rendition = photo.rendition(name)
     assert rendition is not None

@@ -34,7 +34,7 @@ from photo_pipeline.storage.identity import recovery_record_count
 from photo_pipeline.storage.identity.id_files import key_of
 from photo_pipeline.storage.local.durable import TEMPORARY
 from photo_pipeline.storage.local.files import FileBlobs
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.recovery_record_files import BANS, OWNERS
 
 if TYPE_CHECKING:  # it needs the extra s3
@@ -68,7 +68,7 @@ class BucketCopy:
 
     bucket: S3Blobs
     folder: Path
-    photos: Photos
+    photos: MongoPhotos
     storage_id: str
     reserve_bytes: int
     _result: CopyResult = field(default_factory=CopyResult)

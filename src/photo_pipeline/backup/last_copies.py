@@ -12,7 +12,7 @@ from photo_pipeline.backup.repository import BackupSnapshot, Repository
 from photo_pipeline.backup.snapshot_files import SnapshotFile, download, keys_in
 from photo_pipeline.storage.mongo.installation.original_checks import CheckRecord, RecordedOriginal
 
-LastCopies = dict[RecordedOriginal, BackupSnapshot]
+type LastCopies = dict[RecordedOriginal, BackupSnapshot]
 
 
 async def find_last_copies(

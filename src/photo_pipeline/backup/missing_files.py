@@ -45,7 +45,6 @@ from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.installation.original_checks import read_check_record
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.operations.recovery_records import write_recovery_records
-from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.stores import Stores
 from photo_pipeline.storage.upload_records import update_upload_record, upload_record_key
 
@@ -126,7 +125,7 @@ class Refill:
 
     repository: Repository
     folder: Path
-    photos: Photos
+    photos: MongoPhotos
     blobs: Blobs
     lost: dict[str, SnapshotFile]
     copied: int = 0
@@ -214,7 +213,7 @@ async def _replace_rest(
     return await replace_files(MongoPhotos(database), blobs, archive, lost_keys)
 
 
-async def _retry_failed(photos: Photos, lost_ids: Collection[str]) -> int:
+async def _retry_failed(photos: MongoPhotos, lost_ids: Collection[str]) -> int:
     """Start a run for each photo that has failed only for a missing file; return how many."""
     runs = 0
     async for page in all_photos(photos, (PhotoStatus.FAILED,)):

@@ -7,11 +7,11 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.removal.trash import undeleted
 from photo_pipeline.storage.blobs import SHARED_FOLDERS
 from photo_pipeline.storage.inventory import PAGE, with_files
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.operations.file_removal import needed_keys
-from photo_pipeline.storage.photos import Photos
 
 
-async def needed_among(keys: Collection[str], photos: Photos) -> dict[str, Photo]:
+async def needed_among(keys: Collection[str], photos: MongoPhotos) -> dict[str, Photo]:
     """Return those *keys* of originals and renditions that a photo needs, each with that photo."""
     needed: dict[str, Photo] = {}
     async for photo in _photos_of(keys, photos):
@@ -20,7 +20,7 @@ async def needed_among(keys: Collection[str], photos: Photos) -> dict[str, Photo
     return needed
 
 
-async def hashes_of_originals(keys: Collection[str], photos: Photos) -> dict[str, str]:
+async def hashes_of_originals(keys: Collection[str], photos: MongoPhotos) -> dict[str, str]:
     """Return the SHA-256 of the current, former and future originals of the photos of *keys*."""
     hashes = {}
     async for photo in _photos_of(keys, photos):
@@ -31,7 +31,7 @@ async def hashes_of_originals(keys: Collection[str], photos: Photos) -> dict[str
     return hashes
 
 
-async def _photos_of(keys: Collection[str], photos: Photos) -> AsyncIterator[Photo]:
+async def _photos_of(keys: Collection[str], photos: MongoPhotos) -> AsyncIterator[Photo]:
     photo_ids = sorted(set(map(_photo_id_in, keys)))
     for batch in batched(photo_ids, PAGE):
         for photo in await photos.get_all(batch):

@@ -17,7 +17,7 @@ STOP_TIMEOUT_S: Final = 10.0  # in this time, restic removes its lock from the r
 MAX_LINE_BYTES: Final = 64 * 1024 * 1024  # restic prints all snapshots in one line
 QUOTED_LINES: Final = 6
 
-OnLine = Callable[[str], None]
+type OnLine = Callable[[str], None]
 
 
 class ProgramResult(NamedTuple):

@@ -27,7 +27,7 @@ from photo_pipeline.domain.values.pictures.personal_watermark import WATERMARK
 from photo_pipeline.domain.values.pipeline import PIPELINE
 from photo_pipeline.domain.values.provenance import Origin
 from photo_pipeline.domain.values.receipt import Receipt
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.stage import (
     ALT_TEXT,
     ANIMATED,
@@ -389,7 +389,7 @@ class Photo(OriginalFile, frozen=True):
     pipeline: tuple[str, ...]
     stages: Mapping[str, StageSlot]
     position: Position | None = None
-    found: SearchTerms | None = None  # results of detection, for database indexes
+    found: IndexedFacts | None = None  # results of detection, for database indexes
     error: PhotoError | None = None
     finished_at: datetime | None = None
     traceparent: str

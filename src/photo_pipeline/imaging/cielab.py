@@ -8,8 +8,8 @@ from typing import Any, Final
 import numpy as np
 from numpy.typing import NDArray
 
-Levels = NDArray[np.uint8]
-Lab = NDArray[np.float64]
+type Levels = NDArray[np.uint8]
+type Lab = NDArray[np.float64]
 
 _CODES: Final = np.arange(256) / 255
 _KNEE_CODED, _KNEE_LINEAR = 0.04045, 0.0031308  # where the linear segment of sRGB's curve ends

@@ -9,7 +9,6 @@ from photo_pipeline.migrations.scan import Migration
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.photo_changes import changed_keys
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.photos import Photos
 
 _CLEARED: Final = {**NO_TEXTS, **changed_keys(NO_TEXTS)}  # empties the texts and their search keys
 
@@ -23,7 +22,7 @@ async def _clean(database: Database, tombstones: Sequence[Document]) -> int:
     return len(with_texts) + await remove_vectors(deleted, MongoPhotos(database))
 
 
-async def remove_vectors(deleted: Sequence[str], photos: Photos) -> int:
+async def remove_vectors(deleted: Sequence[str], photos: MongoPhotos) -> int:
     """Remove the vectors of the *deleted* photos; return how many had one."""
     with_vector = await photos.vectors.recipes(deleted)  # omits photos without a vector
     if with_vector:

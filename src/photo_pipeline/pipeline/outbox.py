@@ -19,12 +19,12 @@ from photo_pipeline.pipeline.broker.publisher import Publisher
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection, MongoDeadLetters
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.operations.file_removal import remove_deleted
-from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
 
-RemoveDeadMessages = Callable[[str, Collection[str]], Awaitable[int]]
+type RemoveDeadMessages = Callable[[str, Collection[str]], Awaitable[int]]
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +35,7 @@ class Outbox:
     They may raise a RetryableError, and the outbox then stays pending.
     """
 
-    photos: Photos
+    photos: MongoPhotos
     blobs: Blobs
     publisher: Publisher
     dead_letters: MongoDeadLetters
@@ -75,7 +75,7 @@ def _deletion_is_pending(photo: Photo) -> bool:
     return photo.owed_since is not None and photo.owed_since <= photo.deletion.at
 
 
-async def dispatch(photo: Photo, photos: Photos, publisher: Publisher) -> None:
+async def dispatch(photo: Photo, photos: MongoPhotos, publisher: Publisher) -> None:
     """Publish the first message of a run, then clear the outbox.
 
     If the process dies in between, the message is repeated, which stages tolerate, but never lost.
@@ -86,7 +86,7 @@ async def dispatch(photo: Photo, photos: Photos, publisher: Publisher) -> None:
     log.info("photo.dispatched", photo_id=photo.id, trace_id=photo.trace.trace_id)
 
 
-async def start_background(photo: Photo, photos: Photos, publisher: Publisher) -> bool:
+async def start_background(photo: Photo, photos: MongoPhotos, publisher: Publisher) -> bool:
     """Start a background upload; return whether it was still waiting, and unchanged.
 
     If the process dies after marking the photo as started, ``reconcile`` dispatches the photo.

@@ -18,7 +18,7 @@ from photo_pipeline.errors import RetryableError
 from photo_pipeline.pipeline.broker.publisher import EventRefusedError, Publisher
 from photo_pipeline.runtime.backoff import backoff_s
 from photo_pipeline.storage.mongo.events.refused import MongoRefusedEvents, RefusedEvent
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 log = structlog.get_logger()
 
@@ -34,7 +34,7 @@ class RefusedEvents:
     """The events that a queue at *exchange* has refused."""
 
     store: MongoRefusedEvents
-    photos: Photos
+    photos: MongoPhotos
     publisher: Publisher
     exchange: str
     process: str

@@ -29,7 +29,8 @@ from photo_pipeline.pipeline.outbox import RemoveDeadMessages, try_to_remove
 from photo_pipeline.reconcile.deleted_texts import erase_of_deleted
 from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection, MongoDeadLetters
-from photo_pipeline.storage.photos import Photos, find_photo
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.photos import find_photo
 
 log = structlog.get_logger()
 
@@ -41,7 +42,7 @@ class DeadLetterRecorder:
     """Handle the copies of dead letters; *discard* removes the dead letters of an erased photo."""
 
     dead_letters: MongoDeadLetters
-    photos: Photos
+    photos: MongoPhotos
     remove_dead_messages: RemoveDeadMessages
     metrics: Metrics
     discard: Callable[[Photo], Awaitable[None]] | None = None

@@ -14,7 +14,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.pipeline.outbox import RemoveDeadMessages, try_to_remove
 from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection, MongoDeadLetters
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 ERASE_INTERVAL_S: Final = 5.0
 OVERLAP: Final = timedelta(seconds=5)  # for clocks that differ, and updates that are under way
@@ -28,7 +28,7 @@ _NEVER: Final = datetime.fromtimestamp(0, UTC)
 
 
 async def erase_of_deleted(
-    photo_ids: Sequence[str], dead_letters: MongoDeadLetters, photos: Photos
+    photo_ids: Sequence[str], dead_letters: MongoDeadLetters, photos: MongoPhotos
 ) -> int:
     """Clear the records of the deleted photos among *photo_ids*; return how many."""
     runs = await photos.runs(photo_ids)
@@ -46,7 +46,7 @@ class DeletedTexts:
     """
 
     dead_letters: MongoDeadLetters
-    photos: Photos
+    photos: MongoPhotos
     remove_dead_messages: RemoveDeadMessages
     scanned_at: datetime = _NEVER  # the last full scan
     since: datetime | None = None  # records cleared since this time may still have their message

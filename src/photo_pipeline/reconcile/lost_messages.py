@@ -23,7 +23,7 @@ from photo_pipeline.pipeline.broker.queue_counts import CountQueues
 from photo_pipeline.pipeline.outbox import dispatch
 from photo_pipeline.runtime.lifecycle import wait_for_stop
 from photo_pipeline.runtime.metrics import Metrics
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 log = structlog.get_logger()
 
@@ -62,7 +62,7 @@ class LostMessageSearch:
 
 async def republish_lost(
     search: LostMessageSearch,
-    photos: Photos,
+    photos: MongoPhotos,
     publisher: Publisher,
     count_queues: CountQueues,
     metrics: Metrics,
@@ -118,7 +118,7 @@ def drained_until(now: datetime, ready: int, begun: Sequence[datetime]) -> datet
 
 
 async def _lost(
-    stage: str, drained: datetime | None, search: LostMessageSearch, photos: Photos
+    stage: str, drained: datetime | None, search: LostMessageSearch, photos: MongoPhotos
 ) -> AsyncIterator[Photo]:
     if drained is None:
         return

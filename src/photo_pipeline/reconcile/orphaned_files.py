@@ -20,9 +20,10 @@ from photo_pipeline.runtime.periodic import SPREAD
 from photo_pipeline.storage.blobs import SHARDS, Blobs, is_size
 from photo_pipeline.storage.inventory import aged_pages, has_original, is_photo_id, is_shared
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.operations.file_removal import needed_keys
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.photos import Selection
 from photo_pipeline.storage.upload_records import read_upload_record, upload_record_key
 
 log = structlog.get_logger()
@@ -45,7 +46,7 @@ PHOTOS_PER_ROUND: Final = 2500
 
 
 def sweep_task(
-    photos: Photos,
+    photos: MongoPhotos,
     blobs: Blobs,
     metrics: Metrics,
     bookmark: MongoBookmark,
@@ -84,7 +85,7 @@ def sweep_task(
 
 async def sweep(
     aged: Mapping[str, Sequence[str]],
-    photos: Photos,
+    photos: MongoPhotos,
     blobs: Blobs,
     metrics: Metrics,
     stop: asyncio.Event,
@@ -122,7 +123,7 @@ async def sweep(
     return deleted_count
 
 
-async def _orphans(photo_id: str, keys: list[str], photos: Photos) -> list[str]:
+async def _orphans(photo_id: str, keys: list[str], photos: MongoPhotos) -> list[str]:
     found = await photos.get_all([photo_id])
     if not found or found[0].status in UNFINISHED:
         return []  # the document is unreadable, or the run may still write files
@@ -130,7 +131,7 @@ async def _orphans(photo_id: str, keys: list[str], photos: Photos) -> list[str]:
     return [key for key in keys if key not in needed]
 
 
-async def _was_never_accepted(photo_id: str, photos: Photos, blobs: Blobs) -> bool:
+async def _was_never_accepted(photo_id: str, photos: MongoPhotos, blobs: Blobs) -> bool:
     """Return whether the upload of a photo without a status document has certainly failed.
 
     A database without any older photo proves nothing: it is probably new, or the wrong database.

@@ -17,7 +17,7 @@ from photo_pipeline.pipeline.outbox import Outbox, is_running
 from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.events.dead_letters import MongoDeadLetters
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 log = structlog.get_logger()
 
@@ -31,7 +31,7 @@ RECONNECT_S: Final = 5.0
 
 
 async def flush_outbox(
-    photos: Photos,
+    photos: MongoPhotos,
     blobs: Blobs,
     publisher: Publisher,
     metrics: Metrics,

@@ -14,9 +14,10 @@ import structlog
 from photo_pipeline.domain.photo import Photo, Removal, utc_now
 from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WrongStorageError
 from photo_pipeline.storage.blobs import Blobs
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.operations.emptying import end_time_in_trash
 from photo_pipeline.storage.operations.file_removal import remove_former_originals
-from photo_pipeline.storage.photos import Photos, find_readable
+from photo_pipeline.storage.photos import find_readable
 from photo_pipeline.storage.stores import Stores
 
 log = structlog.get_logger()
@@ -42,7 +43,7 @@ async def empty_expired(stores: Stores, blobs: Blobs, stop: asyncio.Event) -> in
     return emptied
 
 
-async def remove_archived(photos: Photos, blobs: Blobs, stop: asyncio.Event) -> int:
+async def remove_archived(photos: MongoPhotos, blobs: Blobs, stop: asyncio.Event) -> int:
     """Remove the former originals that the archive has copied; return the number of photos."""
     cleaned = 0
     async for photo_id in photos.retention.with_former_originals(awaits_archive=False):

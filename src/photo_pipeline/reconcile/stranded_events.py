@@ -16,7 +16,9 @@ log = structlog.get_logger()
 
 INTERVAL_S: Final = 3600.0
 
-CountStranded = Callable[[Iterable[str]], Coroutine[None, None, Mapping[str, Mapping[str, int]]]]
+type CountStranded = Callable[
+    [Iterable[str]], Coroutine[None, None, Mapping[str, Mapping[str, int]]]
+]
 """Return how many messages wait without a consumer, by prefix and queue."""
 
 

@@ -17,7 +17,7 @@ from photo_pipeline.errors import BrokerUnavailableError
 from photo_pipeline.pipeline.outbox import RemoveDeadMessages
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection, MongoDeadLetters
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 log = structlog.get_logger()
 
@@ -35,7 +35,7 @@ class SupersededDeadLetters:
     """
 
     dead_letters: MongoDeadLetters
-    photos: Photos
+    photos: MongoPhotos
     successful_reruns: Callable[[datetime], AsyncIterator[list[str]]]
     remove_dead_messages: RemoveDeadMessages
     bookmark: MongoBookmark

@@ -7,14 +7,14 @@ from typing import Final
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.storage.mongo.installation.state import MongoStagePauses
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 INTERVAL_S: Final = 10.0
 
 
 async def measure_waiting(
     stages: Collection[str],
-    photos: Photos,
+    photos: MongoPhotos,
     pauses: MongoStagePauses,
     metrics: Metrics,
     _: asyncio.Event,

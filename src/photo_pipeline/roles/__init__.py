@@ -28,8 +28,8 @@ ROLES: Final = ("api", *PIPELINE, *SUBSCRIBERS, "reconcile", "search")
 """The built-in roles. Each stage and subscriber of an installed package is a role too."""
 GROUPS: Final = ("workers", "subscribers", "all")
 
-ApiUrl = str | None
-OpenPart = Callable[[Resources], AbstractAsyncContextManager[ApiUrl]]
+type ApiUrl = str | None
+type OpenPart = Callable[[Resources], AbstractAsyncContextManager[ApiUrl]]
 
 
 def _split_into_parts(roles: Sequence[str]) -> list[list[str]]:

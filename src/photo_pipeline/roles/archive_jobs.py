@@ -31,7 +31,8 @@ from photo_pipeline.roles.resources import Resources
 from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.runtime.periodic import PeriodicTask, run_periodic_tasks
 from photo_pipeline.runtime.urls.public_url import PublicUrl
-from photo_pipeline.storage.photos import Photos, find_photo, find_readable
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.photos import find_photo, find_readable
 
 log = structlog.get_logger()
 
@@ -40,7 +41,7 @@ CONCURRENCY: Final = 4
 
 
 def archive_photos(
-    archive: Archive, photos: Photos, usable: Usable, public_url: PublicUrl
+    archive: Archive, photos: MongoPhotos, usable: Usable, public_url: PublicUrl
 ) -> Action:
     """Return the action that archives photos; *usable* raises while a storage is unusable."""
     slots = asyncio.Semaphore(CONCURRENCY)

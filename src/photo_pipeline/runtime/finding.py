@@ -38,4 +38,4 @@ def failed(text: str, remedy: str, *, lasting: bool = False) -> Finding:
     return Finding(Severity.FAILED, text, remedy, lasting)
 
 
-Check = Callable[[], Awaitable[Finding]]
+type Check = Callable[[], Awaitable[Finding]]

@@ -28,7 +28,7 @@ costs more CPU time than a query that finds nothing."""
 TIMER_TOLERANCE_S: Final = 0.01  # a timer may fire early, and its task must not run twice then
 _PHASE_S: Final = random.uniform(0, TICK_S)  # noqa: S311  # each process ticks at its own times
 
-CreateIndexes = Callable[[], Awaitable[None]]
+type CreateIndexes = Callable[[], Awaitable[None]]
 """Create the missing indexes of a store; may raise a RetryableError."""
 
 

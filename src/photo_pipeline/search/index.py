@@ -27,7 +27,7 @@ MAX_ERROR_STEPS: Final = 2.0
 error of 0.3 steps (one standard deviation) for a photo that is very far from the mean."""
 CANDIDATES_PER_HIT: Final = 4
 
-RowNumbers = NDArray[np.intp]
+type RowNumbers = NDArray[np.intp]
 
 
 class VectorIndex:

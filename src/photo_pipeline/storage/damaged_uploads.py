@@ -10,7 +10,7 @@ from photo_pipeline.domain.messages.dead_letters.attention import (
 from photo_pipeline.domain.messages.dead_letters.records import CaseState
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo.events.dead_letters import DeadLetterSelection, MongoDeadLetters
-from photo_pipeline.storage.photos import SiteCounts
+from photo_pipeline.storage.mongo.queries.photo_counts import MongoPhotoCounts
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,7 +21,9 @@ class DamagedUploads:
     are_many: bool
 
 
-async def count_damaged_uploads(records: MongoDeadLetters, photos: SiteCounts) -> DamagedUploads:
+async def count_damaged_uploads(
+    records: MongoDeadLetters, photos: MongoPhotoCounts
+) -> DamagedUploads:
     now = utc_now()
     hour_ago = now - timedelta(hours=1)
     groups = await records.groups(DeadLetterSelection(state=CaseState.OPEN, filed_since=hour_ago))

@@ -19,7 +19,8 @@ from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.storage.blobs import IDENTITIES, ORIGINALS, SHARDS, Blobs, photo_prefixes
 from photo_pipeline.storage.edit_files import edit_files
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.photos import Selection
 
 MIN_AGE: Final = timedelta(minutes=1)  # An upload stores its file just before its status document.
 END_OF_TIME: Final = datetime(9999, 1, 1, tzinfo=UTC)  # every file was written before it
@@ -78,7 +79,7 @@ async def incomplete_files(photo: Photo, blobs: Blobs) -> dict[str, int | None]:
 
 
 async def all_photos(
-    photos: Photos, statuses: Sequence[PhotoStatus] = tuple(PhotoStatus)
+    photos: MongoPhotos, statuses: Sequence[PhotoStatus] = tuple(PhotoStatus)
 ) -> AsyncGenerator[list[Photo]]:
     """Yield pages of photos, newest first, without a cursor that stays open for hours."""
     before = None
@@ -88,7 +89,7 @@ async def all_photos(
 
 
 async def unknown_photos(
-    photos: Photos, blobs: Blobs, *, any_age: bool = False
+    photos: MongoPhotos, blobs: Blobs, *, any_age: bool = False
 ) -> AsyncIterator[tuple[str, str]]:
     """Yield id and key of each original without a status document."""
     before = END_OF_TIME if any_age else datetime.now(UTC) - MIN_AGE

@@ -23,9 +23,10 @@ from photo_pipeline.storage.mongo.installation.search_progress import MongoSearc
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.owner_views.stores import Batches, Downloads
-from photo_pipeline.storage.photos import Photos, ScopedPhotos
+from photo_pipeline.storage.photos import ScopedPhotos
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,7 +61,7 @@ class ScopedStores:
 class Stores(ScopedStores):
     """One store for each collection. Each must have a method ``ensure_indexes``."""
 
-    photos: Photos
+    photos: MongoPhotos
 
     async def ensure_indexes(self) -> None:
         """Create the missing indexes of all stores; a failure of one does not stop the others."""

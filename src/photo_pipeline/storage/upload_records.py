@@ -19,7 +19,7 @@ from photo_pipeline.domain.values.pictures.decoding import DecoderVersion
 from photo_pipeline.domain.values.texts.fields import CREATOR
 from photo_pipeline.errors import MissingBlobError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 UPLOAD_RECORD: Final = "upload.json"
 
@@ -62,7 +62,7 @@ async def write_upload_record(photo: Photo, blobs: Blobs) -> None:
     await blobs.write(upload_record_key(photo.id), record.model_dump_json().encode())
 
 
-async def update_upload_record(photo_id: str, photos: Photos, blobs: Blobs) -> None:
+async def update_upload_record(photo_id: str, photos: MongoPhotos, blobs: Blobs) -> None:
     """Give a photo's record, if it has one, the current owner and the current names of texts.
 
     The storage has no conditional write. So each writer compares again after its write, which may

@@ -18,7 +18,7 @@ from photo_pipeline.detectors.vocabulary import named_tags
 from photo_pipeline.domain.presets.detect import DEFAULT_MIN_RULE, DetectParameters
 from photo_pipeline.domain.values.facts.detect import DetectFacts
 from photo_pipeline.domain.values.search.label_rules import may_misname_person, shows_person
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.stage import ORIGINAL, Box
 from photo_pipeline.pipeline.transforms.detect import detect
 from photo_pipeline.runtime.settings.sections import SearchSettings
@@ -163,7 +163,7 @@ def is_found(text: str, photo: Analysed, *, guard: bool = True) -> bool:
         return True
     tags = named_tags([text])
     facts = photo.detection.stored
-    return not tags.isdisjoint(SearchTerms.of(facts).tags) and not may_misname_person(facts, tags)
+    return not tags.isdisjoint(IndexedFacts.of(facts).tags) and not may_misname_person(facts, tags)
 
 
 def counts_as_person(photo: Analysed) -> bool:

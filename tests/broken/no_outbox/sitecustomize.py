@@ -14,11 +14,10 @@ if "--role" in sys.orig_argv:
     from photo_pipeline.pipeline import outbox as dispatching
     from photo_pipeline.pipeline.broker.publisher import Publisher
     from photo_pipeline.storage.mongo.photos import MongoPhotos
-    from photo_pipeline.storage.photos import Photos
 
     dispatch = dispatching.dispatch
 
-    async def dispatch_later(photo: Photo, photos: Photos, publisher: Publisher) -> None:
+    async def dispatch_later(photo: Photo, photos: MongoPhotos, publisher: Publisher) -> None:
         await asyncio.sleep(2)  # turns a rare loss into a certain one
         await dispatch(photo, photos, publisher)
 

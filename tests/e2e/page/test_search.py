@@ -13,7 +13,7 @@ from aiohttp.test_utils import TestServer
 from playwright.async_api import Browser, Locator, Page, Route, WebSocketRoute, expect
 
 from photo_pipeline.domain.photo import Photo, first_id
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from support.api import api_over
 from support.browser import intercept, swipe, violations, watch
 from support.gallery import example_photo
@@ -44,7 +44,7 @@ class Gallery:
         self, name: str, tags: Sequence[str], colours: Sequence[str], at: datetime
     ) -> str:
         """Store a photo that is done; return its id."""
-        found = SearchTerms(tags=tuple(tags), colours=tuple(colours))
+        found = IndexedFacts(tags=tuple(tags), colours=tuple(colours))
         changes = {"id": first_id(at), "filename": name, "created_at": at, "updated_at": at}
         photo = self.example.model_copy(update={**changes, "found": found})
         await self.world.photos.insert(photo)

@@ -25,7 +25,6 @@ from photo_pipeline.storage.backends import open_blobs
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.photos import Photos
 from support import stored_photos
 from support.certificates import make_certificate
 from support.classifiers import colour_classifier, write_files
@@ -40,7 +39,7 @@ PHOTOS = 70  # of three renditions each: 210
 
 
 @pytest.fixture
-async def photos(settings: Settings) -> AsyncIterator[Photos]:
+async def photos(settings: Settings) -> AsyncIterator[MongoPhotos]:
     async with open_database(settings.store.mongo_url) as database:
         yield MongoPhotos(database)
 
@@ -51,7 +50,7 @@ def blobs(settings: Settings) -> Blobs:
 
 
 @pytest.fixture
-async def stored(photos: Photos, blobs: Blobs, request: pytest.FixtureRequest) -> list[Photo]:
+async def stored(photos: MongoPhotos, blobs: Blobs, request: pytest.FixtureRequest) -> list[Photo]:
     count, chance = getattr(request, "param", 2), Random(5)  # noqa: S311  # the same every time
     return [await finished_photo(photos, blobs, small_photo(chance)) for _ in range(count)]
 
@@ -81,7 +80,7 @@ async def bytes_of(photo: Photo, blobs: Blobs, name: str) -> bytes:
 
 @pytest.mark.parametrize("stored", [PHOTOS], indirect=True)
 async def test_one_leak_and_one_inverted_rendition_among_200_are_reported(
-    space: Space, photos: Photos, blobs: Blobs, stored: list[Photo], tmp_path: Path
+    space: Space, photos: MongoPhotos, blobs: Blobs, stored: list[Photo], tmp_path: Path
 ) -> None:
     leaking, inverted = stored[11], stored[42]
     path = tmp_path / "rendition.jpg"
@@ -116,7 +115,7 @@ async def test_needs_neither_siglip_nor_the_nsfw_model(blobs: Blobs, tmp_path: P
 
 
 async def test_an_intact_store_has_no_violation(
-    space: Space, photos: Photos, stored: list[Photo]
+    space: Space, photos: MongoPhotos, stored: list[Photo]
 ) -> None:
     await photos.insert(make_photo())
     await photos.insert(make_photo(status=PhotoStatus.DELETED))
@@ -134,7 +133,7 @@ async def test_an_intact_store_has_no_violation(
 
 
 async def test_a_picture_that_changed_after_it_was_signed_is_named(
-    space: Space, photos: Photos, blobs: Blobs, tmp_path: Path
+    space: Space, photos: MongoPhotos, blobs: Blobs, tmp_path: Path
 ) -> None:
     files = make_certificate(tmp_path)
     signer = read_certificate(files.chain, files.key)
@@ -204,7 +203,7 @@ async def test_quick_finds_missing_and_incomplete_files_without_reading_any(
 
 @pytest.mark.parametrize("gone", [True, False])
 async def test_a_problem_with_one_rendition_hides_no_leak_of_another(
-    space: Space, photos: Photos, blobs: Blobs, monkeypatch: pytest.MonkeyPatch, gone: bool
+    space: Space, photos: MongoPhotos, blobs: Blobs, monkeypatch: pytest.MonkeyPatch, gone: bool
 ) -> None:
     both = {**stored_photos.PRESET, "watermark": {"renditions": ["160", "80"]}}
     monkeypatch.setattr(stored_photos, "PRESET", both)
@@ -230,7 +229,7 @@ async def test_a_problem_with_one_rendition_hides_no_leak_of_another(
 )
 async def test_a_leak_is_reported_only_for_the_renditions_that_have_it(
     space: Space,
-    photos: Photos,
+    photos: MongoPhotos,
     blobs: Blobs,
     stored: list[Photo],
     tmp_path: Path,
@@ -250,7 +249,7 @@ async def test_a_leak_is_reported_only_for_the_renditions_that_have_it(
 
 
 async def test_an_unreadable_original_is_reported_and_does_not_stop_the_check(
-    space: Space, photos: Photos, blobs: Blobs, stored: list[Photo]
+    space: Space, photos: MongoPhotos, blobs: Blobs, stored: list[Photo]
 ) -> None:
     data = b"no picture at all"
     broken = stored[0].model_copy(
@@ -269,7 +268,7 @@ async def test_an_unreadable_original_is_reported_and_does_not_stop_the_check(
 
 
 async def test_renditions_of_an_older_version_are_checked_for_metadata_only(
-    space: Space, photos: Photos, blobs: Blobs, stored: list[Photo]
+    space: Space, photos: MongoPhotos, blobs: Blobs, stored: list[Photo]
 ) -> None:
     photo = stored[0]
     slot = photo.stages["resize"].model_copy(update={"recipe": "0" * 32})
@@ -281,7 +280,7 @@ async def test_renditions_of_an_older_version_are_checked_for_metadata_only(
 
 
 async def test_a_database_without_finished_photos_is_not_called_intact(
-    space: Space, photos: Photos, blobs: Blobs
+    space: Space, photos: MongoPhotos, blobs: Blobs
 ) -> None:
     assert (await verify(space))[0] == 2
     photo = make_photo()
@@ -296,7 +295,7 @@ async def test_a_database_without_finished_photos_is_not_called_intact(
 )
 async def test_an_older_version_may_have_read_other_texts_to_keep(
     space: Space,
-    photos: Photos,
+    photos: MongoPhotos,
     blobs: Blobs,
     monkeypatch: pytest.MonkeyPatch,
     stage: str,
@@ -322,7 +321,7 @@ async def test_an_older_version_may_have_read_other_texts_to_keep(
 
 
 async def test_alt_text_of_an_upload_may_equal_the_embedded_one(
-    space: Space, photos: Photos, blobs: Blobs, monkeypatch: pytest.MonkeyPatch
+    space: Space, photos: MongoPhotos, blobs: Blobs, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     resize = {**stored_photos.PRESET["resize"], "metadata": {"keep": ["alt_text"]}}
     monkeypatch.setattr(stored_photos, "PRESET", {**stored_photos.PRESET, "resize": resize})

@@ -12,7 +12,7 @@ from photo_pipeline.domain.values.search.taken_order import FIRST_ID, LAST_ID
 from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus, StageStatus
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.photos import Ended, Photos, Selection
+from photo_pipeline.storage.photos import Ended, Selection
 from support.pipeline import make_photo
 
 PIPELINE = ("first", "second")
@@ -25,7 +25,7 @@ def _at(second: float) -> datetime:
     return START + timedelta(seconds=second)
 
 
-async def _insert(photos: Photos) -> Photo:
+async def _insert(photos: MongoPhotos) -> Photo:
     photo = make_photo(PIPELINE, created_at=START, updated_at=START)
     await photos.insert(photo)
     return photo
@@ -48,7 +48,7 @@ def done(stage: str, second: float) -> changes.Change:
     )
 
 
-async def _bring(photos: Photos, *steps: changes.Change) -> Photo:
+async def _bring(photos: MongoPhotos, *steps: changes.Change) -> Photo:
     photo = await _insert(photos)
     for step in steps:
         result = await photos.apply(photo.id, photo.run, step)
@@ -67,7 +67,7 @@ def _rerun(photo: Photo) -> changes.Change:
     return rerun(photo, preset=photo.preset, pipeline=PIPELINE, from_stage=None, at=_at(60))
 
 
-async def _one_of_each(photos: Photos) -> dict[str, Photo]:
+async def _one_of_each(photos: MongoPhotos) -> dict[str, Photo]:
     """Return a photo in each state, oldest first."""
     details = {"error": ERROR, "attempt": 1, "worker": "w"}
     retrying = changes.stage_retrying("first", at=_at(2), **details)
@@ -90,12 +90,12 @@ async def _one_of_each(photos: Photos) -> dict[str, Photo]:
     }
 
 
-async def _page(photos: Photos, limit: int = 100, **selected: Any) -> list[str]:
+async def _page(photos: MongoPhotos, limit: int = 100, **selected: Any) -> list[str]:
     selection = Selection(**{"statuses": NOT_DELETED, **selected})
     return [photo.id for photo in await photos.page(selection, limit)]
 
 
-async def test_pages_are_newest_first_and_join_without_gap_or_repeat(photos: Photos) -> None:
+async def test_pages_are_newest_first_and_join_without_gap_or_repeat(photos: MongoPhotos) -> None:
     ids = [(await _insert(photos)).id for _ in range(7)]
     assert await _page(photos) == ids[::-1]
     joined: list[str] = []
@@ -106,7 +106,7 @@ async def test_pages_are_newest_first_and_join_without_gap_or_repeat(photos: Pho
     assert await _page(photos, before=ids[0]) == []
 
 
-async def test_page_contains_the_selected_photos(photos: Photos) -> None:
+async def test_page_contains_the_selected_photos(photos: MongoPhotos) -> None:
     by_name = await _one_of_each(photos)
 
     async def names(**selected: Any) -> set[str]:
@@ -124,7 +124,7 @@ async def test_page_contains_the_selected_photos(photos: Photos) -> None:
     assert await names(stage="third") == set()
 
 
-async def test_failed_photos_are_found_by_error_and_cause(photos: Photos) -> None:
+async def test_failed_photos_are_found_by_error_and_cause(photos: MongoPhotos) -> None:
     ids = {}
     for code, fingerprint in (("damaged", "a" * 16), ("damaged", "b" * 16), ("large", None)):
         error = StageError(code=code, message="m", retryable=False)
@@ -146,7 +146,7 @@ async def test_failed_photos_are_found_by_error_and_cause(photos: Photos) -> Non
     assert await found(error="c") == []  # it has begun another run
 
 
-async def test_finished_photos_are_counted_by_hour(photos: Photos) -> None:
+async def test_finished_photos_are_counted_by_hour(photos: MongoPhotos) -> None:
     hour, begin = timedelta(hours=1), START - timedelta(seconds=1)
     failed = changes.photo_failed(ERROR, "first", at=_at(3600))
     for seconds in (2, 4, 6):
@@ -163,7 +163,7 @@ async def test_finished_photos_are_counted_by_hour(photos: Photos) -> None:
     assert hours == [Ended(3, 0, typical_s=4), Ended(0, 1), Ended(1, 0), Ended(0, 0)]
 
 
-async def test_standings_have_counts_and_oldest_wait_per_stage(photos: Photos) -> None:
+async def test_standings_have_counts_and_oldest_wait_per_stage(photos: MongoPhotos) -> None:
     assert (dict(await photos.standings()), await photos.oldest_waiting("first")) == ({}, None)
     by_name = await _one_of_each(photos)
     await _bring(photos, started("first", 9))
@@ -177,7 +177,7 @@ async def test_standings_have_counts_and_oldest_wait_per_stage(photos: Photos) -
     assert await photos.oldest_waiting("third") is None
 
 
-async def test_photos_are_counted_by_status(photos: Photos) -> None:
+async def test_photos_are_counted_by_status(photos: MongoPhotos) -> None:
     await _one_of_each(photos)
     assert dict(await photos.counts.by_status()) == {
         PhotoStatus.QUEUED: 1,
@@ -190,7 +190,7 @@ async def test_photos_are_counted_by_status(photos: Photos) -> None:
     assert await photos.counts.under_review() == 2
 
 
-async def test_changed_photos_are_listed_in_order_of_change(photos: Photos) -> None:
+async def test_changed_photos_are_listed_in_order_of_change(photos: MongoPhotos) -> None:
     late = await _bring(photos, started("first", 20))
     early = await _bring(photos, started("first", 10))
     await _bring(photos, started("first", 5))
@@ -200,7 +200,7 @@ async def test_changed_photos_are_listed_in_order_of_change(photos: Photos) -> N
     assert [p async for p in photos.changed_since(_at(21))] == []
 
 
-async def test_runs_and_erasures_stay_pending_until_cleared(photos: Photos) -> None:
+async def test_runs_and_erasures_stay_pending_until_cleared(photos: MongoPhotos) -> None:
     photo = (await _one_of_each(photos))["done"]
 
     async def pending() -> bool:
@@ -227,13 +227,13 @@ async def test_runs_and_erasures_stay_pending_until_cleared(photos: Photos) -> N
     assert not await pending()
 
 
-async def _insert_late(photos: Photos, photo_id: str) -> Photo:
+async def _insert_late(photos: MongoPhotos, photo_id: str) -> Photo:
     photo = make_photo(PIPELINE, id=photo_id, listed_as=new_photo_id())
     await photos.insert(photo)
     return photo
 
 
-async def test_direct_upload_sorts_by_upload_time(photos: Photos) -> None:
+async def test_direct_upload_sorts_by_upload_time(photos: MongoPhotos) -> None:
     direct_ids = [new_photo_id() for _ in range(3)]
     first = await _insert(photos)
     late = [await _insert_late(photos, direct_ids[n]) for n in (2, 0)]
@@ -258,7 +258,7 @@ async def test_direct_upload_sorts_by_upload_time(photos: Photos) -> None:
     ]
 
 
-async def test_direct_upload_counts_on_the_day_of_its_upload(photos: Photos) -> None:
+async def test_direct_upload_counts_on_the_day_of_its_upload(photos: MongoPhotos) -> None:
     days = [first_id(datetime(2026, 3, day, tzinfo=UTC)) for day in (1, 2, 3, 4)]
     ids = [first_id(datetime(2026, 3, day, 12, tzinfo=UTC)) for day in (1, 2, 3)]
     await photos.insert(make_photo(PIPELINE, id=ids[0], listed_as=ids[1]))
@@ -275,7 +275,7 @@ async def test_lists_have_their_order_before_there_is_an_index(database: Databas
     assert await _page(store) == [direct_id, newer.id]
 
 
-async def test_all_ids_of_a_selection_are_read_and_their_runs(photos: Photos) -> None:
+async def test_all_ids_of_a_selection_are_read_and_their_runs(photos: MongoPhotos) -> None:
     by_name = await _one_of_each(photos)
     wanted = Selection(statuses=(PhotoStatus.DONE, PhotoStatus.FAILED))
     ids = [photo_id async for some in photos.ids(wanted) for photo_id in some]
@@ -299,7 +299,7 @@ async def test_unreadable_document_does_not_shorten_a_page(database: Database) -
     assert await _page(store, 2, before=ids[3]) == [ids[2], ids[0]]
 
 
-async def test_photos_are_counted_between_ids(photos: Photos) -> None:
+async def test_photos_are_counted_between_ids(photos: MongoPhotos) -> None:
     by_name = await _one_of_each(photos)
     ids = sorted(photo.id for name, photo in by_name.items() if name != "deleted")
     assert await photos.cursors(Selection(statuses=NOT_DELETED), 1) == [ids[-1]]

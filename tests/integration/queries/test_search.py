@@ -9,11 +9,11 @@ import pytest
 from photo_pipeline.domain.photo import DETECT, RESIZE, Photo, utc_now
 from photo_pipeline.domain.rules import changes
 from photo_pipeline.domain.values.provenance import make_origin
-from photo_pipeline.domain.values.search.terms import MAX_DUPLICATE_DISTANCE, SearchTerms
+from photo_pipeline.domain.values.search.terms import MAX_DUPLICATE_DISTANCE, IndexedFacts
 from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.photos import Selection
 from support.pipeline import make_photo
 
 MANY = 2_000
@@ -49,7 +49,7 @@ COUPLE: dict[str, Any] = {
 }
 
 
-async def detected(photos: Photos, found: dict[str, Any], sha256: str = "a" * 64) -> Photo:
+async def detected(photos: MongoPhotos, found: dict[str, Any], sha256: str = "a" * 64) -> Photo:
     """Store a photo in which *found* was found by the stage ``detect``."""
     photo = make_photo((DETECT,), sha256=sha256)
     await photos.insert(photo)
@@ -66,12 +66,12 @@ async def detected(photos: Photos, found: dict[str, Any], sha256: str = "a" * 64
     return (await photos.apply(photo.id, 1, done)).photo
 
 
-async def search(photos: Photos, **wanted: Any) -> list[str]:
+async def search(photos: MongoPhotos, **wanted: Any) -> list[str]:
     selection = Selection(statuses=NOT_DELETED, **wanted)
     return [photo.id for photo in await photos.page(selection, 10)]
 
 
-async def test_photos_are_found_by_tag_faces_and_colour(photos: Photos) -> None:
+async def test_photos_are_found_by_tag_faces_and_colour(photos: MongoPhotos) -> None:
     cat = (await detected(photos, facts(**CAT))).id
     couple = (await detected(photos, facts(**COUPLE))).id
     unseen = (await detected(photos, facts())).id
@@ -108,7 +108,7 @@ async def test_photos_are_found_by_tag_faces_and_colour(photos: Photos) -> None:
     assert await photos.counts.by_tag("ca") == {"cat": 1}
 
 
-async def resized(photos: Photos, found: dict[str, Any], **fields: Any) -> str:
+async def resized(photos: MongoPhotos, found: dict[str, Any], **fields: Any) -> str:
     """Store a photo in whose file *found* was found by the stage ``resize``."""
     photo = make_photo((RESIZE,), **fields)
     await photos.insert(photo)
@@ -131,7 +131,7 @@ def made_with(source_type: str) -> dict[str, Any]:
     return {"origin": origin.model_dump()}
 
 
-async def test_photos_are_found_by_origin_and_missing_alt_text(photos: Photos) -> None:
+async def test_photos_are_found_by_origin_and_missing_alt_text(photos: MongoPhotos) -> None:
     generated = await resized(photos, made_with("trainedAlgorithmicMedia"))
     taken = await resized(photos, {**made_with("digitalCapture"), "alt_text": "of the file"})
     described = await resized(photos, {"alt_text": "of the file"}, alt_text="typed")
@@ -141,7 +141,7 @@ async def test_photos_are_found_by_origin_and_missing_alt_text(photos: Photos) -
     assert texts == ["of the file", "typed"]
 
 
-async def test_photos_are_found_by_their_bytes(photos: Photos) -> None:
+async def test_photos_are_found_by_their_bytes(photos: MongoPhotos) -> None:
     first, second, other = (make_photo((RESIZE,), sha256=each * 64) for each in "aab")
     for photo in (first, second, other):
         await photos.insert(photo)
@@ -158,7 +158,7 @@ async def test_no_tags_are_counted_before_there_is_an_index(database: Database) 
     assert await store.counts.by_tag("ca") == {"cat": 1}
 
 
-async def test_exact_and_near_duplicates_are_distinguished(photos: Photos) -> None:
+async def test_exact_and_near_duplicates_are_distinguished(photos: MongoPhotos) -> None:
     mine = await detected(photos, facts(flipped(0)))
     again = await detected(photos, facts(flipped(0)))
     far = await detected(photos, facts(flipped(MAX_DUPLICATE_DISTANCE)), "b" * 64)
@@ -175,7 +175,7 @@ async def test_exact_and_near_duplicates_are_distinguished(photos: Photos) -> No
     assert await photos.near_duplicates(late, 10) == []
 
 
-async def test_blank_pictures_are_not_duplicates(photos: Photos) -> None:
+async def test_blank_pictures_are_not_duplicates(photos: MongoPhotos) -> None:
     blank, _ = [await detected(photos, facts(BLANK), each * 64) for each in "ab"]
     assert await photos.near_duplicates(blank, 10) == []
 
@@ -188,7 +188,7 @@ async def test_near_duplicates_are_found_by_an_index(database: Database) -> None
     example = await detected(store, facts(flipped(0), **COUPLE))
     document = await database["photos"].find_one({"_id": example.id}) or {}
     others = [
-        SearchTerms.of(facts(f"{chance.getrandbits(64):016x}")).model_dump() for _ in range(MANY)
+        IndexedFacts.of(facts(f"{chance.getrandbits(64):016x}")).model_dump() for _ in range(MANY)
     ]
     with pymongo.timeout(120):  # bulk set-up may exceed the limit of the service
         await database["photos"].insert_many(

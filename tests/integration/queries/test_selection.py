@@ -15,7 +15,7 @@ from photo_pipeline.domain.photo import RESIZE, Photo
 from photo_pipeline.domain.presets.preset import Preset, make_presets
 from photo_pipeline.domain.rules.index_keys import KEYS_VERSION, SOURCES, folder_key, metadata_key
 from photo_pipeline.domain.rules.preset_plans import Plans
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.errors import InvalidRequestError
@@ -36,7 +36,7 @@ MUCH = {**{f"k{n}": n for n in range(1000)}, "a": {"b": [{"c": "x" * 3000}]}, "o
 PHOTOS: Mapping[str, Mapping[str, Any]] = {
     **{folder: {"folder": f"{folder}/scans"} for folder in FOLDERS},
     "deep": {"folder": DEEP},
-    "summer": {"folder": "Été", "batch": "b", "found": SearchTerms(tags=("cat",))},
+    "summer": {"folder": "Été", "batch": "b", "found": IndexedFacts(tags=("cat",))},
     "much": {"metadata": MUCH, "batch": "B"},
     "little": {"metadata": {"owner": "Ada"}},
     "outdated": {"preset": Preset(name="default", stages={RESIZE: {"quality": 11}})},
@@ -131,7 +131,7 @@ async def test_job_selects_exactly_its_photos(library: Library, keys: str) -> No
 
 REGATTA: Mapping[str, Mapping[str, Any]] = {
     "favourite": {"keywords": ("Favourites",)},
-    "dog": {"found": SearchTerms(tags=("dog",))},
+    "dog": {"found": IndexedFacts(tags=("dog",))},
     "2041": {"filename": "IMG-2041.jpg"},
     "2042": {"filename": "IMG-2042.jpg", "caption": "red sails"},
     "boat": {"caption": "Anna's red boat, été"},

@@ -9,7 +9,7 @@ from photo_pipeline.domain.values.search.taken_order import TakenKey
 from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.runtime.urls.public_url import UNKNOWN
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.photos import Selection
 from support.pipeline import make_photo
 
 SECOND = "2021-01-01T10:00:00"
@@ -38,7 +38,7 @@ TIMES = (
 )
 @pytest.mark.parametrize("oldest_first", [False, True])
 async def test_pages_have_each_photo_once_and_undated_ones_last(
-    photos: Photos, terms: dict[str, Any], matching: slice, *, oldest_first: bool
+    photos: MongoPhotos, terms: dict[str, Any], matching: slice, *, oldest_first: bool
 ) -> None:
     stored = [make_photo(taken_at=time) for time in (*TIMES[1::2], *TIMES[::2])]
     for photo in stored:

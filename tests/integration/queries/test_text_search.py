@@ -25,7 +25,7 @@ from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.queries.photo_selection import MAX_LABELS
 from photo_pipeline.storage.mongo.search_keys import BATCH_SIZE, MongoSearchKeys
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.photos import Selection
 from released.archives import stored_by
 from released.releases import RELEASES
 from support.labels import allowing
@@ -34,7 +34,7 @@ from support.pipeline import make_photo
 DETAILS: dict[str, Any] = {"attempt": 1, "worker": "w"}
 
 
-async def find(photos: Photos, text: str = "", **more: Any) -> list[str]:
+async def find(photos: MongoPhotos, text: str = "", **more: Any) -> list[str]:
     selection = Selection(statuses=NOT_DELETED, words=tuple(split_words(text)), **more)
     found = [photo.filename for photo in await photos.page(selection, 100)]
     assert await photos.counts.selected(selection) == len(found)
@@ -43,13 +43,13 @@ async def find(photos: Photos, text: str = "", **more: Any) -> list[str]:
     return found
 
 
-async def insert(photos: Photos, filename: str, **fields: Any) -> Photo:
+async def insert(photos: MongoPhotos, filename: str, **fields: Any) -> Photo:
     photo = make_photo((RESIZE, DETECT), filename=filename, **fields)
     await photos.insert(photo)
     return photo
 
 
-async def done(photos: Photos, photo: Photo, stage: str, facts: dict[str, Any]) -> None:
+async def done(photos: MongoPhotos, photo: Photo, stage: str, facts: dict[str, Any]) -> None:
     """Record that *stage* has found *facts*."""
     at = utc_now()
     end = changes.stage_done(
@@ -59,7 +59,7 @@ async def done(photos: Photos, photo: Photo, stage: str, facts: dict[str, Any]) 
     assert (await photos.apply(photo.id, photo.run, begin, end)).applied
 
 
-async def test_every_word_matches_a_prefix_in_a_text(photos: Photos) -> None:
+async def test_every_word_matches_a_prefix_in_a_text(photos: MongoPhotos) -> None:
     await insert(photos, "Harbour_IMG-2041.jpg", folder="Été/Day 1")
     await insert(photos, "DSC2041.JPG", metadata={"order": {"client": "Ørsted"}, "n": [1971]})
     for text, found in {
@@ -75,7 +75,7 @@ async def test_every_word_matches_a_prefix_in_a_text(photos: Photos) -> None:
         assert await find(photos, text) == found, text
 
 
-async def test_words_follow_every_later_change(photos: Photos) -> None:
+async def test_words_follow_every_later_change(photos: MongoPhotos) -> None:
     photo = await insert(photos, "1.jpg", alt_text=None)
     assert await find(photos, "dock") == await find(photos, "tabby") == []
     texts = {"caption": "A boat at the dock", "keywords": ["Kiel"], "alt_text": "Masts"}
@@ -103,14 +103,14 @@ async def test_words_follow_every_later_change(photos: Photos) -> None:
     assert await photos.page(deleted, 10) == []
 
 
-async def test_prefix_with_more_words_than_the_lookup_limit(photos: Photos) -> None:
+async def test_prefix_with_more_words_than_the_lookup_limit(photos: MongoPhotos) -> None:
     names = [f"a{chr(97 + n)}.jpg" for n in range(26)]
     for name in names:
         await insert(photos, name)
     assert await find(photos, "a") == names[::-1]
 
 
-async def test_singular_and_plural_find_each_other(photos: Photos) -> None:
+async def test_singular_and_plural_find_each_other(photos: MongoPhotos) -> None:
     for name in ("cat", "cats", "cattle", "cities", *(f"cats{chr(97 + n)}" for n in range(26))):
         await insert(photos, name)
         if name == "cities":
@@ -120,7 +120,7 @@ async def test_singular_and_plural_find_each_other(photos: Photos) -> None:
     assert beyond_the_lookup_limit[26:] == ["cats", "cat"]
 
 
-async def test_scripts_without_spaces_match_adjacent_characters(photos: Photos) -> None:
+async def test_scripts_without_spaces_match_adjacent_characters(photos: MongoPhotos) -> None:
     await insert(photos, "1.jpg", caption="北海道から東京へ")
     await insert(photos, "2.jpg", caption="พระอาทิตย์ตกที่ทะเลภูเก็ต")
     assert await find(photos, "北京") == []
@@ -128,7 +128,7 @@ async def test_scripts_without_spaces_match_adjacent_characters(photos: Photos) 
     assert await find(photos, "ภูเก็ต") == ["2.jpg"]
 
 
-async def test_words_of_other_languages_match_labels(photos: Photos) -> None:
+async def test_words_of_other_languages_match_labels(photos: MongoPhotos) -> None:
     found = {"siamese.jpg": "Siamese cat", "dock.jpg": "tabby", "glove.jpg": "baseball glove"}
     for name, label in found.items():
         photo = await insert(photos, name, folder="Harbour")
@@ -153,7 +153,7 @@ async def test_words_of_other_languages_match_labels(photos: Photos) -> None:
     assert await find(photos, "gato", labels=many) == both
 
 
-async def test_photos_are_found_by_exact_values(photos: Photos) -> None:
+async def test_photos_are_found_by_exact_values(photos: MongoPhotos) -> None:
     await insert(photos, "1.jpg", folder="1890", metadata={"order": 7, "by": "Doe, Jane"})
     await insert(photos, "2.jpg", folder="1890/Scans", metadata={"order": "7"})
     await insert(photos, "3.jpg", folder="18901", metadata={"order": 77, "a": {"order": 7}})
@@ -176,7 +176,7 @@ async def test_photos_are_found_by_exact_values(photos: Photos) -> None:
     assert await having(metadata_key("note", long[1:])) == []
 
 
-async def test_photos_are_found_by_outdated_preset(photos: Photos) -> None:
+async def test_photos_are_found_by_outdated_preset(photos: MongoPhotos) -> None:
     now, before = (Preset(name="web", stages={RESIZE: {"quality": q}}) for q in (80, 70))
     removed = Preset(name="gone", stages={RESIZE: {}})
     for name, preset in (("now", now), ("before", before), ("removed", removed)):
@@ -187,7 +187,7 @@ async def test_photos_are_found_by_outdated_preset(photos: Photos) -> None:
     assert (await photos.page(Selection(statuses=NOT_DELETED), 1))[0].preset == removed
 
 
-async def test_photos_are_filtered_by_day_and_sorted(photos: Photos) -> None:
+async def test_photos_are_filtered_by_day_and_sorted(photos: MongoPhotos) -> None:
     noon = datetime(2026, 3, 1, 12, tzinfo=UTC)
     days = [noon + timedelta(days=n) for n in range(5)]
     for n, day in enumerate(days):
@@ -289,7 +289,7 @@ async def test_index_follows_the_allowed_labels(
     assert await find(photos, "rifle") == await find(photos, any_tag="rifle") == []
 
 
-async def test_text_in_the_picture_is_found_unless_it_is_ignored(photos: Photos) -> None:
+async def test_text_in_the_picture_is_found_unless_it_is_ignored(photos: MongoPhotos) -> None:
     await done(photos, await insert(photos, "a.jpg"), DETECT, {"text": [{"text": "Bakery 4711"}]})
     assert await find(photos, "bakeries 47") == ["a.jpg"]
     assert await find(photos, "4711", picture_text=False) == []

@@ -10,7 +10,7 @@ from photo_pipeline.migrations.tombstones import MIGRATION
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.operations.reporting import add_report
-from photo_pipeline.storage.photos import Photos, mark_deleted
+from photo_pipeline.storage.photos import mark_deleted
 from support.pipeline import make_photo
 from support.vectors import vector
 
@@ -46,7 +46,7 @@ async def test_only_deleted_photos_lose_their_texts(database: Database) -> None:
 
 
 async def test_change_in_the_trash_does_not_save_the_owners_right_to_restore(
-    photos: Photos,
+    photos: MongoPhotos,
 ) -> None:
     photo = make_photo(owner="ada")
     await photos.insert(photo)

@@ -13,7 +13,7 @@ from photo_pipeline.storage.mongo.batches import MongoBatches
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.owner_views.stores import Batches
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.photos import Selection
 from support.fakes.stores import FakeBatches
 from support.pipeline import make_photo
 
@@ -35,7 +35,7 @@ async def test_batch_records_its_senders(batches: Batches) -> None:
     assert await batches.page(None, 10, ["first", "third"]) == [first]
 
 
-async def test_photos_of_a_batch_are_counted_and_found(photos: Photos) -> None:
+async def test_photos_of_a_batch_are_counted_and_found(photos: MongoPhotos) -> None:
     mine = [make_photo(batch="b" * 64) for _ in range(3)]
     for photo in (*mine, make_photo(batch="other"), make_photo()):
         await photos.insert(photo)

@@ -30,7 +30,6 @@ from photo_pipeline.storage.mongo.client import Database, check, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import (
     BackgroundBacklog,
-    Photos,
     Selection,
     mark_deleted,
     update_even_in_trash,
@@ -42,7 +41,7 @@ ERROR = StageError(code="c", message="m", retryable=True)
 
 
 @pytest.fixture
-async def photo(photos: Photos) -> Photo:
+async def photo(photos: MongoPhotos) -> Photo:
     photo = make_photo(
         ["first", "second"], metadata={"a": {"b": [1, 2.5, None]}}, focal_point=(0.25, 1.0)
     )
@@ -79,13 +78,13 @@ def _done(next_stage: str | None = "second") -> changes.Change:
 
 
 @FAKE_AND_REAL
-async def test_a_stored_photo_is_returned_unchanged(photos: Photos, photo: Photo) -> None:
+async def test_a_stored_photo_is_returned_unchanged(photos: MongoPhotos, photo: Photo) -> None:
     kept = photo.model_copy(update={"owed_since": photo.created_at})
     assert await photos.get(photo.id) == kept
 
 
 @FAKE_AND_REAL
-async def test_an_insert_does_not_replace_a_photo(photos: Photos, photo: Photo) -> None:
+async def test_an_insert_does_not_replace_a_photo(photos: MongoPhotos, photo: Photo) -> None:
     changed = await photos.apply(photo.id, photo.run, _start())
     assert await photos.insert(photo) is False
     assert await photos.get(photo.id) == changed.photo
@@ -93,7 +92,7 @@ async def test_an_insert_does_not_replace_a_photo(photos: Photos, photo: Photo) 
 
 
 @FAKE_AND_REAL
-async def test_an_unknown_photo_raises_an_error(photos: Photos) -> None:
+async def test_an_unknown_photo_raises_an_error(photos: MongoPhotos) -> None:
     with pytest.raises(UnknownPhotoError):
         await photos.get("nothing")
     with pytest.raises(UnknownPhotoError):
@@ -101,7 +100,9 @@ async def test_an_unknown_photo_raises_an_error(photos: Photos) -> None:
 
 
 @FAKE_AND_REAL
-async def test_a_change_adds_a_revision_and_a_timeline_entry(photos: Photos, photo: Photo) -> None:
+async def test_a_change_adds_a_revision_and_a_timeline_entry(
+    photos: MongoPhotos, photo: Photo
+) -> None:
     started = await photos.apply(photo.id, 1, _start())
     assert started.applied
     assert started.photo == await photos.get(photo.id)
@@ -115,7 +116,7 @@ async def test_a_change_adds_a_revision_and_a_timeline_entry(photos: Photos, pho
 
 
 @FAKE_AND_REAL
-async def test_results_are_stored_with_the_change(photos: Photos, photo: Photo) -> None:
+async def test_results_are_stored_with_the_change(photos: MongoPhotos, photo: Photo) -> None:
     await photos.apply(photo.id, 1, _start())
     done = (await photos.apply(photo.id, 1, _done())).photo
     assert done.rendition("one") is not None
@@ -125,7 +126,7 @@ async def test_results_are_stored_with_the_change(photos: Photos, photo: Photo) 
 
 @FAKE_AND_REAL
 async def test_an_illegal_change_is_refused_and_returns_the_photo(
-    photos: Photos, photo: Photo
+    photos: MongoPhotos, photo: Photo
 ) -> None:
     before = await photos.get(photo.id)
     refused = await photos.apply(photo.id, 1, _done())  # not started
@@ -134,7 +135,7 @@ async def test_an_illegal_change_is_refused_and_returns_the_photo(
 
 
 @FAKE_AND_REAL
-async def test_done_is_final(photos: Photos, photo: Photo) -> None:
+async def test_done_is_final(photos: MongoPhotos, photo: Photo) -> None:
     await photos.apply(photo.id, 1, _start())
     await photos.apply(photo.id, 1, _done())
     failed = changes.stage_failed("first", error=ERROR, attempt=1, worker="w", at=utc_now())
@@ -145,7 +146,7 @@ async def test_done_is_final(photos: Photos, photo: Photo) -> None:
 
 
 @FAKE_AND_REAL
-async def test_several_changes_are_one_update_or_none(photos: Photos, photo: Photo) -> None:
+async def test_several_changes_are_one_update_or_none(photos: MongoPhotos, photo: Photo) -> None:
     ended = changes.photo_done(at=utc_now())
     onward = changes.stage_started("second", attempt=1, worker="w", at=utc_now())
     assert not (
@@ -164,7 +165,7 @@ async def test_several_changes_are_one_update_or_none(photos: Photos, photo: Pho
 
 
 async def test_a_photo_that_skipped_the_queue_does_not_count_as_begun(
-    photos: Photos, photo: Photo
+    photos: MongoPhotos, photo: Photo
 ) -> None:
     """Otherwise each photo in that queue would seem to have lost its message."""
     await photos.apply(photo.id, 1, _start())
@@ -175,7 +176,7 @@ async def test_a_photo_that_skipped_the_queue_does_not_count_as_begun(
 
 
 @FAKE_AND_REAL
-async def test_a_stage_may_start_and_end_in_one_update(photos: Photos, photo: Photo) -> None:
+async def test_a_stage_may_start_and_end_in_one_update(photos: MongoPhotos, photo: Photo) -> None:
     onward = changes.stage_started("second", attempt=1, worker="w", at=utc_now())
     both = await photos.apply(photo.id, 1, _start(), _done(None), onward)
     assert both.applied
@@ -189,7 +190,7 @@ async def test_a_stage_may_start_and_end_in_one_update(photos: Photos, photo: Ph
 
 @FAKE_AND_REAL
 async def test_a_redelivered_attempt_may_start_and_fail_in_one_update(
-    photos: Photos, photo: Photo
+    photos: MongoPhotos, photo: Photo
 ) -> None:
     again = changes.stage_started("first", attempt=1, worker="w", at=utc_now(), redelivered=True)
     failed = changes.stage_failed("first", error=ERROR, attempt=1, worker="w", at=utc_now())
@@ -201,7 +202,7 @@ async def test_a_redelivered_attempt_may_start_and_fail_in_one_update(
 
 
 @FAKE_AND_REAL
-async def test_a_running_stage_may_start_again(photos: Photos, photo: Photo) -> None:
+async def test_a_running_stage_may_start_again(photos: MongoPhotos, photo: Photo) -> None:
     retrying = changes.stage_retrying("first", error=ERROR, attempt=1, worker="w", at=utc_now())
     for change in (_start(), _start(), retrying, _start()):
         assert (await photos.apply(photo.id, 1, change)).applied
@@ -212,7 +213,7 @@ async def test_a_running_stage_may_start_again(photos: Photos, photo: Photo) -> 
 
 @FAKE_AND_REAL
 async def test_a_change_of_another_run_or_unknown_stage_is_refused(
-    photos: Photos, photo: Photo
+    photos: MongoPhotos, photo: Photo
 ) -> None:
     assert not (await photos.apply(photo.id, 2, _start())).applied
     other = changes.stage_started("third", attempt=1, worker="w", at=utc_now())
@@ -220,7 +221,7 @@ async def test_a_change_of_another_run_or_unknown_stage_is_refused(
 
 
 @FAKE_AND_REAL
-async def test_a_photo_ends_once(photos: Photos, photo: Photo) -> None:
+async def test_a_photo_ends_once(photos: MongoPhotos, photo: Photo) -> None:
     await photos.apply(photo.id, 1, _start())
     assert (await photos.apply(photo.id, 1, changes.photo_done(at=utc_now()))).applied
     failed = changes.photo_failed(ERROR, "first", at=utc_now())
@@ -232,7 +233,7 @@ async def test_a_photo_ends_once(photos: Photos, photo: Photo) -> None:
 
 @FAKE_AND_REAL
 async def test_one_concurrent_change_ends_the_stage_and_revisions_have_no_gap(
-    photos: Photos, photo: Photo
+    photos: MongoPhotos, photo: Photo
 ) -> None:
     started = await asyncio.gather(*(photos.apply(photo.id, 1, _start()) for _ in range(20)))
     assert sorted(a.photo.revision for a in started) == list(range(2, 22))
@@ -243,7 +244,7 @@ async def test_one_concurrent_change_ends_the_stage_and_revisions_have_no_gap(
 
 
 @FAKE_AND_REAL
-async def test_the_outbox_is_pending_until_cleared(photos: Photos, photo: Photo) -> None:
+async def test_the_outbox_is_pending_until_cleared(photos: MongoPhotos, photo: Photo) -> None:
     later = photo.created_at + timedelta(seconds=1)
     assert [p.id async for p in photos.pending_outbox(before=later)] == [photo.id]
     assert [p.id async for p in photos.pending_outbox(before=photo.created_at)] == []
@@ -268,7 +269,7 @@ def _hiding(photo: Photo) -> changes.Change:
 @FAKE_AND_REAL
 @pytest.mark.parametrize("make_change", [_rejection, _hiding])
 async def test_outbox_stays_pending_for_an_unseen_event(
-    photos: Photos, photo: Photo, make_change: Callable[[Photo], changes.Change]
+    photos: MongoPhotos, photo: Photo, make_change: Callable[[Photo], changes.Change]
 ) -> None:
     assert (await photos.apply(photo.id, 1, make_change(photo))).applied
     assert (await photos.apply(photo.id, 1, _start())).applied
@@ -280,7 +281,7 @@ async def test_outbox_stays_pending_for_an_unseen_event(
 @FAKE_AND_REAL
 @pytest.mark.parametrize("moderation", [None, Moderation(gate=Gate.HOLD)])
 async def test_detection_does_not_overwrite_a_concurrent_rejection(
-    photos: Photos, moderation: Moderation | None
+    photos: MongoPhotos, moderation: Moderation | None
 ) -> None:
     for rejected in (False, True):
         photo = make_photo(["detect"], moderation=moderation)
@@ -296,13 +297,13 @@ async def test_detection_does_not_overwrite_a_concurrent_rejection(
         assert result.applied is not rejected
 
 
-async def _found(photos: Photos, status: StageStatus, *, seconds: float = 1) -> list[str]:
+async def _found(photos: MongoPhotos, status: StageStatus, *, seconds: float = 1) -> list[str]:
     before = utc_now() + timedelta(seconds=seconds)
     return [p.id async for p in photos.waiting("first", status, before)]
 
 
 @FAKE_AND_REAL
-async def test_embedded_text_does_not_overwrite_an_edited_one(photos: Photos) -> None:
+async def test_embedded_text_does_not_overwrite_an_edited_one(photos: MongoPhotos) -> None:
     photo = make_photo(["resize"])
     await photos.insert(photo)
     edited = changes.photo_edited(photo, {"caption": "Harbour", "alt_text": None}, at=utc_now())
@@ -327,7 +328,7 @@ async def test_embedded_text_does_not_overwrite_an_edited_one(photos: Photos) ->
     assert not (await photos.apply(photo.id, 1, started, done)).applied
 
 
-async def test_a_background_photo_waits_until_it_is_started(photos: Photos) -> None:
+async def test_a_background_photo_waits_until_it_is_started(photos: MongoPhotos) -> None:
     older, newer, deleted = (make_photo(background=True) for _ in range(3))
     for photo in (newer, deleted, older):
         await photos.insert(photo)
@@ -353,7 +354,7 @@ async def test_a_background_photo_waits_until_it_is_started(photos: Photos) -> N
 
 
 async def test_a_waiting_photo_is_found_once_its_outbox_is_empty(
-    photos: Photos, photo: Photo
+    photos: MongoPhotos, photo: Photo
 ) -> None:
     pending, running = StageStatus.PENDING, StageStatus.RUNNING
     assert await _found(photos, pending) == []
@@ -368,7 +369,7 @@ async def test_a_waiting_photo_is_found_once_its_outbox_is_empty(
 
 
 async def test_a_waiting_photo_enters_the_outbox_again_once_and_only_if_unchanged(
-    photos: Photos, photo: Photo
+    photos: MongoPhotos, photo: Photo
 ) -> None:
     await photos.clear_outbox(photo.id, run=1)
     later = utc_now() + timedelta(minutes=1)
@@ -386,7 +387,9 @@ async def test_a_waiting_photo_enters_the_outbox_again_once_and_only_if_unchange
 
 
 @FAKE_AND_REAL
-async def test_a_pending_photo_is_queued_when_its_message_is(photos: Photos, photo: Photo) -> None:
+async def test_a_pending_photo_is_queued_when_its_message_is(
+    photos: MongoPhotos, photo: Photo
+) -> None:
     later = utc_now() + timedelta(minutes=1)
     await photos.queued_again(photo.id, run=2, at=later)
     assert (await photos.get(photo.id)).position == photo.position
@@ -400,7 +403,7 @@ async def test_a_pending_photo_is_queued_when_its_message_is(photos: Photos, pho
 
 
 async def test_begun_returns_when_running_and_recent_photos_were_queued(
-    photos: Photos, photo: Photo
+    photos: MongoPhotos, photo: Photo
 ) -> None:
     assert await photos.begun("first") == []
     await photos.apply(photo.id, 1, _start())
@@ -411,7 +414,7 @@ async def test_begun_returns_when_running_and_recent_photos_were_queued(
     assert await photos.begun("second") == [], "it only waits"
 
 
-async def test_photo_with_all_stages_done_but_no_outcome_is_found(photos: Photos) -> None:
+async def test_photo_with_all_stages_done_but_no_outcome_is_found(photos: MongoPhotos) -> None:
     photo = make_photo(["first"])
     await photos.insert(photo)
     await photos.clear_outbox(photo.id, run=1)
@@ -432,7 +435,7 @@ async def test_an_unreadable_document_is_skipped(database: Database) -> None:
     assert {p.id async for p in store.pending_outbox(before=later)} == {p.id for p in photos[1:]}
 
 
-async def test_changed_photos_are_found_in_the_order_of_their_change(photos: Photos) -> None:
+async def test_changed_photos_are_found_in_the_order_of_their_change(photos: MongoPhotos) -> None:
     now = utc_now()
     ids = []
     for age_s in (1, 3, 2):
@@ -450,7 +453,7 @@ async def test_changed_photos_are_found_in_the_order_of_their_change(photos: Pho
     assert [found async for found in photos.revisions_since(later)] == []
 
 
-async def test_removed_photo_is_not_found(photos: Photos, photo: Photo) -> None:
+async def test_removed_photo_is_not_found(photos: MongoPhotos, photo: Photo) -> None:
     assert await photos.remove(photo.id)
     assert not await photos.remove(photo.id)
     with pytest.raises(UnknownPhotoError):
@@ -524,7 +527,9 @@ async def test_extension_never_shortens_a_preservation(database: Database) -> No
 
 
 @FAKE_AND_REAL
-async def test_a_run_with_another_preset_stores_its_logos(photos: Photos, photo: Photo) -> None:
+async def test_a_run_with_another_preset_stores_its_logos(
+    photos: MongoPhotos, photo: Photo
+) -> None:
     await photos.apply(photo.id, 1, _start())
     await photos.apply(photo.id, 1, _done(next_stage=None), changes.photo_done(at=utc_now()))
     preset = Preset(name="logo", stages={name: {"image": "x" * 5000} for name in photo.pipeline})

@@ -4,8 +4,8 @@ import asyncio
 from datetime import datetime
 
 from photo_pipeline.storage.mongo.client import Database
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.vectors import MongoVectors
-from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.vectors import Vectors
 from support.fakes.photos import FAKE_AND_REAL
 from support.vectors import vector
@@ -17,7 +17,7 @@ async def _changes(vectors: Vectors, since: datetime | None) -> dict[str, dateti
 
 
 @FAKE_AND_REAL
-async def test_later_run_replaces_the_vector_and_earlier_run_does_not(photos: Photos) -> None:
+async def test_later_run_replaces_the_vector_and_earlier_run_does_not(photos: MongoPhotos) -> None:
     vectors = photos.vectors
     for run, cosine in ((1, 0.1), (3, 0.2), (3, 0.3), (2, 0.4)):
         await vectors.put("a", run, vector(cosine), recipe=f"recipe {cosine}")
@@ -27,7 +27,7 @@ async def test_later_run_replaces_the_vector_and_earlier_run_does_not(photos: Ph
 
 
 @FAKE_AND_REAL
-async def test_deletion_wins_a_race_with_a_run(photos: Photos) -> None:
+async def test_deletion_wins_a_race_with_a_run(photos: MongoPhotos) -> None:
     vectors, ids = photos.vectors, [str(number) for number in range(30)]
     writes = [(vectors.put(id_, 1, vector(), recipe="r"), vectors.remove(id_, 2)) for id_ in ids]
     await asyncio.gather(*(w for n, both in enumerate(writes) for w in both[:: 1 if n % 2 else -1]))
@@ -35,7 +35,7 @@ async def test_deletion_wins_a_race_with_a_run(photos: Photos) -> None:
 
 
 @FAKE_AND_REAL
-async def test_changes_include_removals(photos: Photos) -> None:
+async def test_changes_include_removals(photos: MongoPhotos) -> None:
     vectors = photos.vectors
     for photo_id in "ab":
         await vectors.put(photo_id, 1, vector(), recipe="r")

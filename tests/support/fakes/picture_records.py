@@ -8,17 +8,17 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.shares import Share
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.mongo.access.credentials import MongoShares
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.picture_records import LEFT_OUT
-from photo_pipeline.storage.photos import Photos
 
 
 class FakePictureRecords:
     """Reads *primary* and ``secondary``; None is a member that is unavailable."""
 
-    def __init__(self, primary: Photos, shares: MongoShares | None = None) -> None:
+    def __init__(self, primary: MongoPhotos, shares: MongoShares | None = None) -> None:
         self._shares = shares
-        self.primary: Photos | None = primary
-        self.secondary: Photos | None = None
+        self.primary: MongoPhotos | None = primary
+        self.secondary: MongoPhotos | None = None
         self._last: tuple[Photo, bytes] | None = None
 
     async def read(

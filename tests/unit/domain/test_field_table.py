@@ -17,7 +17,7 @@ from photo_pipeline.domain.rules.removal.trash import new_trash, photo_trashed, 
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.values.pictures.edit import LastEdit, PhotoEdit
 from photo_pipeline.domain.values.provenance import Origin
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.status import ReplacementStatus, ReportKind, StageStatus
 from photo_pipeline.domain.values.texts.camera import Camera
 from photo_pipeline.domain.values.texts.fields import TextLayers
@@ -32,7 +32,7 @@ CLEARED: dict[str, Any] = {
     "uploaded_by": WORD,
     "background": True,
     "position": Position(stage="first", status=StageStatus.PENDING, since=NOW),
-    "found": SearchTerms(tags=[WORD]),
+    "found": IndexedFacts(tags=[WORD]),
     "edit": PhotoEdit(flip=True),
     "focal_point": (0.25, 0.75),
     "metadata": {"pet": WORD},

@@ -9,7 +9,7 @@ from photo_pipeline.domain.photo import Photo, StageError, StageSlot, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.changes import photo_deleted
 from photo_pipeline.domain.rules.runs.reprocessing import rerun
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.status import EventType, PhotoStatus, StageStatus
 from photo_pipeline.errors import (
     NotFinishedError,
@@ -192,7 +192,7 @@ async def test_run_without_detection_clears_its_search_terms() -> None:
         ("resize", "detect"),
         status=PhotoStatus.DONE,
         stages={"resize": DONE, "detect": DONE},
-        found=SearchTerms(tags=("cat",), faces=0),
+        found=IndexedFacts(tags=("cat",), faces=0),
     )
     photos = FakePhotos()
     await photos.insert(before)

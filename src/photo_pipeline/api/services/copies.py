@@ -9,7 +9,8 @@ from photo_pipeline.domain.rules.runs.job import JobAction, Rejection, StoredJob
 from photo_pipeline.domain.rules.runs.reprocessing import RerunPlan
 from photo_pipeline.domain.values.actor import Actor
 from photo_pipeline.domain.values.status import NOT_DELETED
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.photos import Selection
 from photo_pipeline.storage.stores import Stores
 
 log = structlog.get_logger()
@@ -46,7 +47,7 @@ async def start_rejecting_copies(photo: Photo, stores: Stores, actor: Actor, by:
 
 
 async def _copies(
-    photo: Photo, same_file: Selection, photos: Photos
+    photo: Photo, same_file: Selection, photos: MongoPhotos
 ) -> AsyncIterator[Sequence[str]]:
     """Yield the ids of the other photos with the same file, and then those of similar photos."""
     listed = {photo.id}

@@ -22,7 +22,7 @@ from photo_pipeline.domain.messages.bodies import StatusEvent, status_events
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import RetryableError
 from photo_pipeline.runtime.lifecycle import run_in_background
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 log = structlog.get_logger()
 
@@ -53,7 +53,7 @@ class ClientTooSlow(Exception):  # noqa: N818  # not an error: the client resume
 class ChangeFeed:
     """Merges the hints given to *offer*, and delivers complete sequences to all clients."""
 
-    def __init__(self, photos: Photos) -> None:
+    def __init__(self, photos: MongoPhotos) -> None:
         self._photos = photos
         self._hints: asyncio.Queue[StatusEvent] = asyncio.Queue(_MAX_HINTS)
         # The inboxes by the token's owner, where None sees all, each with the time of subscription.
@@ -221,7 +221,7 @@ class ChangeFeed:
 
 
 @asynccontextmanager
-async def running_change_feed(photos: Photos) -> AsyncIterator[ChangeFeed]:
+async def running_change_feed(photos: MongoPhotos) -> AsyncIterator[ChangeFeed]:
     feed = ChangeFeed(photos)
     async with run_in_background(feed.run()):
         yield feed

@@ -22,7 +22,8 @@ from photo_pipeline.domain.values.status import EventType
 from photo_pipeline.errors import MalformedMessageError
 from photo_pipeline.runtime.poller import SharedPoller
 from photo_pipeline.runtime.text.validation import describe_errors
-from photo_pipeline.storage.photos import Photos, RevisionAndOwner
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.photos import RevisionAndOwner
 
 log = structlog.get_logger()
 
@@ -108,7 +109,7 @@ class HintRouter:
     """
 
     def __init__(
-        self, photos: Photos, feed: ChangeFeed, *observers: Callable[[ChangeHeader], None]
+        self, photos: MongoPhotos, feed: ChangeFeed, *observers: Callable[[ChangeHeader], None]
     ) -> None:
         self._poller = SharedPoller(photos.unfinished, POLL_INTERVAL_S)
         self._feed = feed

@@ -35,7 +35,7 @@ from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.edit_files import StoredEdit, read_edit
 from photo_pipeline.storage.inventory import unknown_photos
 from photo_pipeline.storage.mongo.owners.usage import OwnerUsage
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.recovery_record_files import with_details
 from photo_pipeline.storage.upload_records import (
     UploadRecord,
@@ -64,7 +64,7 @@ class _ChosenPreset:
     doubt: str | None = None
 
 
-async def wait_for_new_files(photos: Photos, blobs: Blobs) -> None:
+async def wait_for_new_files(photos: MongoPhotos, blobs: Blobs) -> None:
     """Wait until the originals without a document are too old to be uploads in progress."""
     unknown_ids = {id_ async for id_, _ in unknown_photos(photos, blobs, any_age=True)}
     if not unknown_ids:

@@ -37,9 +37,9 @@ from photo_pipeline.storage.inventory import (
     is_unchanged,
     with_files,
 )
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.recovery_records import MongoRecoverySources
 from photo_pipeline.storage.operations.file_removal import may_remove_files, remove_deleted
-from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.vectors import lacking_vectors
 
 
@@ -53,7 +53,7 @@ class ReplacedFiles:
 
 
 async def replace_files(
-    photos: Photos, blobs: Blobs, archive: Blobs | None, damaged: Collection[str] = ()
+    photos: MongoPhotos, blobs: Blobs, archive: Blobs | None, damaged: Collection[str] = ()
 ) -> ReplacedFiles:
     """Copy missing originals, and start runs for missing renditions; ``reconcile`` queues them.
 
@@ -77,7 +77,7 @@ async def replace_files(
     return replaced
 
 
-async def replace_vectors(photos: Photos) -> int:
+async def replace_vectors(photos: MongoPhotos) -> int:
     """Start a run for each photo that has lost its vector; return how many."""
     runs = 0
     async for page in all_photos(photos, (PhotoStatus.DONE,)):
@@ -87,7 +87,7 @@ async def replace_vectors(photos: Photos) -> int:
     return runs
 
 
-async def start_run(photo: Photo, photos: Photos, *, from_stage: str | None = None) -> bool:
+async def start_run(photo: Photo, photos: MongoPhotos, *, from_stage: str | None = None) -> bool:
     """Start a run with the photo's own preset; return False if the photo has changed meanwhile."""
     change = rerun(
         photo, preset=photo.preset, pipeline=photo.pipeline, from_stage=from_stage, at=utc_now()
@@ -118,7 +118,7 @@ async def _run_again(photo: Photo, blobs: Blobs) -> Change:
 
 
 async def incomplete_photos(
-    photos: Photos, blobs: Blobs, damaged: Collection[str] = ()
+    photos: MongoPhotos, blobs: Blobs, damaged: Collection[str] = ()
 ) -> AsyncIterator[tuple[Photo, set[str]]]:
     """Yield each photo whose files are missing, *damaged* or of the wrong size, with their keys.
 
@@ -185,7 +185,7 @@ async def read_original(
     )
 
 
-async def deleted_with_files(photos: Photos, blobs: Blobs) -> AsyncIterator[Photo]:
+async def deleted_with_files(photos: MongoPhotos, blobs: Blobs) -> AsyncIterator[Photo]:
     """Yield the photos that are deleted for good, and whose files a backup has brought back."""
     for shard in SHARDS:
         async for page in aged_pages(blobs, shard, END_OF_TIME):
@@ -196,7 +196,7 @@ async def deleted_with_files(photos: Photos, blobs: Blobs) -> AsyncIterator[Phot
                     yield photo
 
 
-async def remove_deleted_files(photos: Photos, blobs: Blobs) -> int:
+async def remove_deleted_files(photos: MongoPhotos, blobs: Blobs) -> int:
     """Remove the files of ``deleted_with_files``; return the number of photos."""
     removed = 0
     async for photo in deleted_with_files(photos, blobs):

@@ -40,14 +40,15 @@ from photo_pipeline.storage.inventory import (
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
-from photo_pipeline.storage.photos import Photos, find_photo
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.photos import find_photo
 
 QUICK_CONCURRENCY: Final = 32
 """The number of photos that ``--quick`` checks at a time, to hide the 20 ms latency of S3."""
 NOTHING_TO_CHECK: Final = 2  # an exit status
 TAKEDOWN: Final = "takedown"
 
-Check = Callable[[Photo], Awaitable[PhotoFindings]]
+type Check = Callable[[Photo], Awaitable[PhotoFindings]]
 
 
 async def verify(
@@ -151,7 +152,12 @@ async def _photo_check(
 
 
 async def check_all(
-    photos: Photos, check: Check, report: VerificationReport, *, photo_id: str | None, jobs: int
+    photos: MongoPhotos,
+    check: Check,
+    report: VerificationReport,
+    *,
+    photo_id: str | None,
+    jobs: int,
 ) -> None:
     if photo_id is not None:
         await _check_one(photos, check, await photos.get(photo_id), report)
@@ -174,7 +180,7 @@ async def check_all(
 
 
 async def _check_one(
-    photos: Photos, check: Check, photo: Photo, report: VerificationReport
+    photos: MongoPhotos, check: Check, photo: Photo, report: VerificationReport
 ) -> None:
     checked = _part_to_check(photo)
     if checked is None:

@@ -39,7 +39,6 @@ from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.client import open_database
 from photo_pipeline.storage.mongo.jobs import MongoJobs
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.photos import Photos
 
 AWS_VARIABLE_PREFIX: Final = "AWS_"
 
@@ -99,7 +98,7 @@ class RunningPipeline:
     servers: Mapping[str, Server]
     fleet: Mapping[str, RoleProcess]
     services: Sequence[Client]
-    photos: Photos
+    photos: MongoPhotos
     jobs: MongoJobs
     blobs: Blobs
     link: Link

@@ -38,7 +38,7 @@ _LOST_NOTICE: Final = "some photos from earlier runs are not in this service: up
 Watch = Callable[[int, Progress], None]
 """Called with the index of a file and its latest progress."""
 
-Emit = Callable[[int, SubmitResult], None]
+type Emit = Callable[[int, SubmitResult], None]
 """Called with the index of a file and its result."""
 
 

@@ -9,7 +9,7 @@ from photo_pipeline.domain.values.status import PhotoStatus
 
 _PAGE_SIZE: Final = "200"  # the API's maximum
 
-ListItem = Mapping[str, Any]
+type ListItem = Mapping[str, Any]
 
 
 class TakenDownError(Exception):

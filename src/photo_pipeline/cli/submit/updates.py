@@ -18,7 +18,7 @@ from photo_pipeline.runtime.text.user_input import find_word
 
 _NOT_UPDATED: Final = "texts and metadata of earlier uploads are not updated"
 
-Notify = Callable[[str], None]
+type Notify = Callable[[str], None]
 
 
 async def update(

@@ -33,7 +33,7 @@ MAX_LOGARITHM: Final = 20.0
 """Sizes below this are logarithms, which some exports of YOLOX return; others return pixels."""
 BOX_VALUES: Final = 4  # In YOLOv5 and YOLOX, a fifth value follows: the objectness.
 
-Shapes = Sequence[tuple[int, ...]]
+type Shapes = Sequence[tuple[int, ...]]
 
 
 class Objects(NamedTuple):

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from photo_pipeline.detectors.inference.session import Array
 
-Corners = NDArray[np.float64]
+type Corners = NDArray[np.float64]
 """The x and y of a line's top left, bottom left, bottom right and top right corner."""
 _Run = tuple[int, int, int]  # adjacent pixels in a row: y, the first x, and the x after the last
 

@@ -57,5 +57,5 @@ class SearchResponse(Message, frozen=True):
     unavailable: str | None = None
 
 
-AskSearch = Callable[[SearchRequest], Awaitable[SearchResponse]]
+type AskSearch = Callable[[SearchRequest], Awaitable[SearchResponse]]
 """Send a request to the ``search`` role; raise SearchUnavailableError with cause and remedy."""

@@ -15,7 +15,7 @@ from photo_pipeline.domain.presets.spelling import respell
 from photo_pipeline.domain.values.stage import Stage
 from photo_pipeline.runtime.text.user_input import find_word
 
-_Keys = tuple[str, ...]  # the path of a value in a preset's table
+type _Keys = tuple[str, ...]  # the path of a value in a preset's table
 
 _RULES: Final = ("detect", "rules")
 _THRESHOLDS: Final = ("detect", "rule_thresholds")

@@ -13,7 +13,7 @@ from photo_pipeline.domain.presets.metadata import MetadataParameters
 from photo_pipeline.domain.values.pictures.content_credentials import Choice, is_copy
 from photo_pipeline.domain.values.stage import ORIGINAL
 
-StoredStages = Mapping[str, Mapping[str, Any]]
+type StoredStages = Mapping[str, Mapping[str, Any]]
 """The type of ``Preset.stages``: the parameters of each stage, by stage name."""
 
 WATERMARK_TEXT: Final = "© {year} {creator}"

@@ -44,7 +44,7 @@ from photo_pipeline.domain.values.moderation import (
     Verdict,
 )
 from photo_pipeline.domain.values.owners import UsageChange, usage_changes
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.stage import KEYWORDS
 from photo_pipeline.domain.values.status import (
     NOT_DELETED,
@@ -222,7 +222,7 @@ def stage_done(
     if stage == RESIZE and EMBEDDED in facts:
         sets[EMBEDDED] = facts[EMBEDDED]
     if stage == DETECT:
-        sets["found"] = SearchTerms.of(facts).model_dump(mode="python")
+        sets["found"] = IndexedFacts.of(facts).model_dump(mode="python")
         if moderation is not None or blocklist_label is not None:
             reports = reports or Reports()
             new_moderation = verdicts.on_detection(

@@ -53,7 +53,7 @@ SUBPIXELS: Final = 16  # positions are stored as integers
 MAX_CACHED_BLURS: Final = 96
 MAX_CACHED_SIDE: Final = 192  # enough for an aspect ratio of 9:4
 
-_Pixels = NDArray[np.float32]
+type _Pixels = NDArray[np.float32]
 _Numbers = NDArray[np.float64]
 
 

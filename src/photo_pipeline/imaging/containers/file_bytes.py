@@ -31,4 +31,4 @@ class FileBytes:
         return self._file.read(stop - start)
 
 
-Data = bytes | FileBytes  # What the parsers of containers read: a file in memory or on disk.
+type Data = bytes | FileBytes  # What the parsers of containers read: a file in memory or on disk.

@@ -40,7 +40,7 @@ _FILL: Final = re.compile(rb"\xff+(?=\xff)|\xff[\x01\xd0-\xd7]")
 
 Segment = tuple[int, int, int]
 """A marker's code, and the start and end of its payload."""
-Skip = Callable[[int], int]
+type Skip = Callable[[int], int]
 """Takes the offset of bytes that are no segment, and returns the offset at which to continue."""
 
 

@@ -14,7 +14,9 @@ from photo_pipeline.imaging.decode.orientation import orientation
 PREFIX: Final = b"Exif\0\0"
 ORIENTED_BY_EXIF: Final = frozenset({"jpeg", "png", "webp"})
 
-ExifEntry = tuple[int, int, int, int]  # tag, type, number of values, and the values or their offset
+type ExifEntry = tuple[
+    int, int, int, int
+]  # tag, type, number of values, and the values or their offset
 
 _read_value: Final = ImageFileDirectory_v2.__getitem__
 

@@ -113,7 +113,7 @@ class _Rank(NamedTuple):
     standard: int  # the index in _STANDARDS
 
 
-_ValuesByField = dict[str, dict[_Rank, str]]
+type _ValuesByField = dict[str, dict[_Rank, str]]
 """Values by field and rank."""
 
 

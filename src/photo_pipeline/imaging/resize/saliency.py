@@ -21,8 +21,8 @@ DARK: Final = 0.05  # Colours are hardly seen below this lightness, and above LI
 LIGHT: Final = 0.9
 BASE_WEIGHT: Final = 0.25  # the weight of a dull pixel; colourfulness adds at most 1
 
-Map = NDArray[np.float64]
-Levels = NDArray[np.int16]
+type Map = NDArray[np.float64]
+type Levels = NDArray[np.int16]
 
 
 def saliency(image: Image.Image) -> Map:

@@ -115,7 +115,7 @@ async def _close(connection: AbstractConnection) -> None:
             await connection.close()
 
 
-OnUp = Callable[["Link", AbstractChannel], Awaitable[None]]
+type OnUp = Callable[["Link", AbstractChannel], Awaitable[None]]
 """Called with every new channel, once the topology is declared."""
 
 

@@ -22,10 +22,10 @@ CONSUME_TIMEOUT_S: Final = 5.0
 CANCEL_TIMEOUT_S: Final = 2.0  # while disconnected, a cancel waits for the reconnect
 PAUSE_AFTER_S: Final = 5.0  # pause only if publishing is blocked for this long
 
-Writable = Callable[[float], Awaitable[None]]
+type Writable = Callable[[float], Awaitable[None]]
 """Wait until RabbitMQ accepts messages; raise BrokerUnavailableError after the timeout."""
 
-Usable = Callable[[], Awaitable[None]]
+type Usable = Callable[[], Awaitable[None]]
 """Raise a RetryableError if a dependency of the handler, such as the storage, is unusable."""
 
 

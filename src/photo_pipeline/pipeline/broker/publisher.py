@@ -49,7 +49,7 @@ CONTENT_TYPE: Final = "application/json"
 CONTENT_ENCODING: Final = "utf-8"
 DELIVERY_MODE: Final = DeliveryMode.PERSISTENT
 
-Reply = TrialAnswer | SearchResponse
+type Reply = TrialAnswer | SearchResponse
 
 
 class EventRefusedError(BrokerUnavailableError):

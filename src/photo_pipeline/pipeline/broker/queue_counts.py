@@ -22,7 +22,7 @@ class QueueCount:
     consumers: int
 
 
-CountQueues = Callable[[Iterable[str]], Awaitable[Mapping[str, QueueCount]]]
+type CountQueues = Callable[[Iterable[str]], Awaitable[Mapping[str, QueueCount]]]
 
 
 async def count_messages(link: Link, queues: Iterable[str]) -> dict[str, QueueCount]:

@@ -15,7 +15,7 @@ from photo_pipeline.domain.values.trace_context import Trace
 PROGRESS_INTERVAL_S: Final = 0.25  # short enough that users notice no delay
 MAX_CHANGES: Final = 64  # the header CC names their photos, and RabbitMQ 4.4 allows 64 entries
 
-Publish = Callable[[StatusHint, Trace], Coroutine[None, None, None]]
+type Publish = Callable[[StatusHint, Trace], Coroutine[None, None, None]]
 """Publish a hint; never raises."""
 
 

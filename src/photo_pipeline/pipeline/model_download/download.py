@@ -69,7 +69,7 @@ REMEDY: Final = (
     "see docs/reference/detection.md#models-from-a-folder"
 )
 
-OnChange = Callable[[Collection[HubModel]], None]  # receives the models that are still missing
+type OnChange = Callable[[Collection[HubModel]], None]  # receives the models that are still missing
 
 
 class DownloadError(Exception):

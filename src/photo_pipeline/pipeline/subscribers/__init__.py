@@ -22,7 +22,7 @@ from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.delivery_log import DeliveryLog
 from photo_pipeline.storage.identity.purpose import Purpose
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 Handle = Callable[[OutcomeEvent], Awaitable[None]]
 """Handle one event.
@@ -31,7 +31,7 @@ RabbitMQ may deliver an event again, with the same ``event_id``. After an except
 retried with a delay. After a PermanentError, or its last attempt, it becomes a dead letter."""
 
 
-OpenStorage = Callable[[str, Purpose], AbstractAsyncContextManager[Blobs]]
+type OpenStorage = Callable[[str, Purpose], AbstractAsyncContextManager[Blobs]]
 """Open an additional storage by its URL."""
 
 
@@ -44,7 +44,7 @@ class Tools:
     """
 
     settings: Settings
-    photos: Photos
+    photos: MongoPhotos
     blobs: Blobs
     deliveries: DeliveryLog
     metrics: Metrics
@@ -54,7 +54,7 @@ class Tools:
     signer: Signer  # signs the URLs of pictures
 
 
-OpenSubscriber = Callable[[Tools], AbstractAsyncContextManager[Handle | Mapping[str, Handle]]]
+type OpenSubscriber = Callable[[Tools], AbstractAsyncContextManager[Handle | Mapping[str, Handle]]]
 """Open what the subscriber needs, yield its handler, and close everything at the end.
 
 A subscriber with several receivers yields a handler for each, by an id that stays the same after a

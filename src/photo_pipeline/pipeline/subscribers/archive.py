@@ -34,8 +34,8 @@ from photo_pipeline.runtime.metrics import Metrics
 from photo_pipeline.runtime.settings import MIB, Settings
 from photo_pipeline.storage.blobs import Blobs, archived_folder, archived_original_key
 from photo_pipeline.storage.identity.purpose import ARCHIVE
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.operations.file_removal import may_remove_files
-from photo_pipeline.storage.photos import Photos
 
 log = structlog.get_logger()
 
@@ -108,7 +108,7 @@ class Archive:
     """Copies outcomes from *blobs* to *archive*. With *erases*, it also removes deleted photos."""
 
     archive: Blobs
-    photos: Photos
+    photos: MongoPhotos
     blobs: Blobs
     metrics: Metrics
     erases: bool = False

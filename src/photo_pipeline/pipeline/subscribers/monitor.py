@@ -20,7 +20,8 @@ from photo_pipeline.pipeline.webhooks.addresses import ALL_NETWORKS
 from photo_pipeline.pipeline.webhooks.receiver import Receiver
 from photo_pipeline.pipeline.webhooks.sender import open_sender, place
 from photo_pipeline.runtime.metrics import Metrics
-from photo_pipeline.storage.photos import Photos, find_photo
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.photos import find_photo
 
 log = structlog.get_logger()
 
@@ -119,7 +120,7 @@ async def _open_export(url: str, metrics: Metrics) -> AsyncIterator[Handle]:
         yield export
 
 
-async def _run_started_at(event: OutcomeEvent, photos: Photos) -> datetime:
+async def _run_started_at(event: OutcomeEvent, photos: MongoPhotos) -> datetime:
     """Return when the run was requested, or when a background upload entered its first queue."""
     requested_at = entries_of_run(event)[0].at
     queued_at = event.photo.stages[0].queued_at

@@ -32,10 +32,10 @@ from photo_pipeline.imaging.watermark.marking import (
 from photo_pipeline.imaging.watermark.personal import Choice, choose
 from photo_pipeline.imaging.watermark.style import PhotoInputs, WatermarkStyle, marked_name
 
-Styles = Mapping[str, WatermarkStyle]
+type Styles = Mapping[str, WatermarkStyle]
 """The style of each rendition's watermark, by rendition name."""
 
-_Canvas = MarkedRows | MarkedFrames
+type _Canvas = MarkedRows | MarkedFrames
 
 _NO_INPUTS: Final = PhotoInputs()
 

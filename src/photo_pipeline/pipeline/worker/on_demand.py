@@ -28,9 +28,9 @@ from photo_pipeline.pipeline.worker.sandbox.executor import Sandbox, Step
 from photo_pipeline.pipeline.worker.sandbox.pool import ChildPool
 from photo_pipeline.storage.blobs import Blobs, size_key, stored_size
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.size_uses import MongoSizeUses
 from photo_pipeline.storage.originals import open_original
-from photo_pipeline.storage.photos import Photos
 from photo_pipeline.storage.sizes import make_room
 
 log = structlog.get_logger()
@@ -91,7 +91,7 @@ class Sizes:
     Failures are only logged, and a shutdown forgets the requests, because the API repeats them.
     """
 
-    photos: Photos
+    photos: MongoPhotos
     blobs: Blobs
     executor: Sandbox
     uses: MongoSizeUses

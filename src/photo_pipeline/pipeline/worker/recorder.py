@@ -13,14 +13,15 @@ from photo_pipeline.domain.rules.changes import Change
 from photo_pipeline.domain.rules.runs.replacing import for_candidate, with_candidate
 from photo_pipeline.pipeline.broker.publisher import Publisher
 from photo_pipeline.pipeline.worker.attempt import Attempt
-from photo_pipeline.storage.photos import Applied, Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.photos import Applied
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Recorder:
     """Update status documents and publish the changes."""
 
-    photos: Photos
+    photos: MongoPhotos
     publisher: Publisher
 
     async def read(self, attempt: Attempt) -> Photo:

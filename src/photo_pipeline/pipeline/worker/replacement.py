@@ -33,7 +33,7 @@ from photo_pipeline.storage.operations.file_removal import (
 from photo_pipeline.storage.operations.recovery_records import write_recovery_records
 from photo_pipeline.storage.sizes import remove_sizes
 
-HasArchive = Callable[[], Awaitable[bool]]
+type HasArchive = Callable[[], Awaitable[bool]]
 """Return whether the installation has an archive, even if its role is not running."""
 
 

@@ -30,9 +30,10 @@ from photo_pipeline.errors import PermanentError, UnknownStageError
 from photo_pipeline.pipeline.outbox import Outbox
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.jobs import MongoJobs
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.operations.blocklist_matching import label_to_hold
 from photo_pipeline.storage.operations.job_plans import JobPlans
-from photo_pipeline.storage.photos import Photos, find_photo, update_even_in_trash
+from photo_pipeline.storage.photos import find_photo, update_even_in_trash
 
 log = structlog.get_logger()
 
@@ -48,7 +49,7 @@ Action = Callable[
 The last argument is the photo's current run and status, or None if the photo no longer exists. An
 action may raise a RetryableError, and is then called again."""
 
-FindGateProblem = Callable[[Preset], Awaitable[str | None]]
+type FindGateProblem = Callable[[Preset], Awaitable[str | None]]
 """Return why the workers cannot run a check that the gate of a preset needs, or None."""
 
 
@@ -58,7 +59,7 @@ class Reprocess:
     def __init__(
         self,
         jobs: MongoJobs,
-        photos: Photos,
+        photos: MongoPhotos,
         blocklist: MongoBlocklist,
         outbox: Outbox,
         find_gate_problem: FindGateProblem,

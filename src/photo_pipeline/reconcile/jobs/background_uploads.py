@@ -10,7 +10,7 @@ from photo_pipeline.pipeline.broker.publisher import Publisher
 from photo_pipeline.pipeline.outbox import start_background
 from photo_pipeline.reconcile.jobs.stage_queues import Workload
 from photo_pipeline.reconcile.jobs.throttle import MAX_ACTIVE, Throttle
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 MAX_STALLED: Final = 10
 """Once this many photos wait at stalled stages, only photos that need no such stage start. When the
@@ -23,7 +23,7 @@ PAGE_SIZE: Final = 200  # photos that a round examines for one that needs no sta
 class BackgroundStarter:
     """Starts each waiting photo once, even if several ``reconcile`` processes run."""
 
-    photos: Photos
+    photos: MongoPhotos
     publisher: Publisher
     throttle: Throttle = field(default_factory=Throttle)
     _active: set[str] = field(default_factory=set)

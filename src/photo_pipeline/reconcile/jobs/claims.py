@@ -25,13 +25,14 @@ from photo_pipeline.reconcile.jobs.actions import DONE, SKIPPED, Action
 from photo_pipeline.storage.blobs import Blobs
 from photo_pipeline.storage.mongo.blocklist import MongoBlocklist
 from photo_pipeline.storage.mongo.owners.profiles import MongoOwners
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.operations.restoring import restoring_changes
-from photo_pipeline.storage.photos import Photos, mark_deleted, update_even_in_trash, update_photo
+from photo_pipeline.storage.photos import mark_deleted, update_even_in_trash, update_photo
 
 log = structlog.get_logger()
 
 
-def delete_photos(photos: Photos, outbox: Outbox) -> Action:
+def delete_photos(photos: MongoPhotos, outbox: Outbox) -> Action:
     async def delete(job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:
         trash = new_trash(job.trash_s)
         try:
@@ -47,7 +48,7 @@ def delete_photos(photos: Photos, outbox: Outbox) -> Action:
 
 
 def restore_photos(
-    photos: Photos, blobs: Blobs, blocklist: MongoBlocklist, outbox: Outbox
+    photos: MongoPhotos, blobs: Blobs, blocklist: MongoBlocklist, outbox: Outbox
 ) -> Action:
     async def decide(job: StoredJob, photo: Photo) -> list[Change]:
         if photo.status is not PhotoStatus.DELETED:
@@ -74,7 +75,9 @@ def restore_photos(
     return restore
 
 
-def set_private(photos: Photos, owners: MongoOwners, outbox: Outbox, *, private: bool) -> Action:
+def set_private(
+    photos: MongoPhotos, owners: MongoOwners, outbox: Outbox, *, private: bool
+) -> Action:
     """Return the action ``hide`` or ``unhide``."""
 
     async def is_kept_by_ban(job: StoredJob, photo: Photo) -> bool:

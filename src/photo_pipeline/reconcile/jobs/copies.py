@@ -21,8 +21,9 @@ from photo_pipeline.domain.values.status import VERDICT_EVENTS, PhotoStatus
 from photo_pipeline.errors import PhotoDeletedError, UnknownPhotoError
 from photo_pipeline.pipeline.outbox import Outbox
 from photo_pipeline.reconcile.jobs.actions import DONE, SKIPPED
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.operations.reporting import add_report
-from photo_pipeline.storage.photos import Applied, Photos, update_even_in_trash
+from photo_pipeline.storage.photos import Applied, update_even_in_trash
 
 log = structlog.get_logger()
 
@@ -31,7 +32,7 @@ log = structlog.get_logger()
 class RejectCopies:
     """Extend a job's rejection to each of its photos. Repeating a step changes nothing."""
 
-    photos: Photos
+    photos: MongoPhotos
     outbox: Outbox
 
     async def __call__(self, job: StoredJob, active: ActivePhoto, _: object) -> PhotoResult:

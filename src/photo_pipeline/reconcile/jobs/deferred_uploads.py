@@ -18,7 +18,7 @@ from photo_pipeline.pipeline.outbox import start_background
 from photo_pipeline.reconcile.jobs.stage_queues import Workload
 from photo_pipeline.reconcile.jobs.throttle import MAX_ACTIVE, MAX_GROWTH
 from photo_pipeline.storage.mongo.deferred_uploads import MongoDeferredUploads
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 ANNOUNCE_INTERVAL_S: Final = 15.0  # well within ANNOUNCEMENT_LIFETIME
 
@@ -41,7 +41,7 @@ class OwnerTurns:
     """
 
     deferred: MongoDeferredUploads
-    photos: Photos
+    photos: MongoPhotos
     publisher: Publisher
     limit: int
     pause_s: float = field(default=MIN_PAUSE_S, init=False)  # until the next round

@@ -38,7 +38,7 @@ from photo_pipeline.reconcile.jobs.throttle import MAX_ACTIVE, STEP_S, Throttle
 from photo_pipeline.runtime.lifecycle import only_first_error, wait_for_stop
 from photo_pipeline.storage.mongo.installation.search_progress import MongoSearchProgress
 from photo_pipeline.storage.mongo.jobs import MongoJobs
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 log = structlog.get_logger()
 
@@ -78,7 +78,7 @@ class JobRunner:
     """Run the jobs that have these *actions*, while this process has the lease for *role*."""
 
     jobs: MongoJobs
-    photos: Photos
+    photos: MongoPhotos
     actions: Mapping[JobAction, Action]
     process: str
     role: str = "leader"

@@ -17,7 +17,7 @@ from pydantic import BaseModel, Field
 
 from photo_pipeline.errors import SetupError
 
-Check = Callable[[], Awaitable[object]]
+type Check = Callable[[], Awaitable[object]]
 
 CHECK_TIMEOUT_S: Final = 2.0  # shorter than the usual probe timeout, so probes get the reasons
 

@@ -42,7 +42,7 @@ _MAY_BE_EMPTY: Final = f"{PREFIX}ASPECT_RATIOS"  # for other variables, empty me
 _GATED_MAX_AGE_WITH_PURGES: Final = "5m"
 """It is short, because a further cache in front of the purged one may get no purge."""
 
-Environment = Mapping[str, str]
+type Environment = Mapping[str, str]
 
 _FIELDS: Final = {
     name: field for section in SECTIONS.values() for name, field in section.model_fields.items()

@@ -34,7 +34,8 @@ from photo_pipeline.storage.identity.purpose import Purpose
 from photo_pipeline.storage.identity.recovery_record_count import RecoveryRecordCount
 from photo_pipeline.storage.identity.restore_marker import RestoreMarker, UnfinishedRestore
 from photo_pipeline.storage.mongo.installation.state import MongoStorageRecords, StorageRecord
-from photo_pipeline.storage.photos import Photos, Selection
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.photos import Selection
 
 log = structlog.get_logger()
 
@@ -100,7 +101,7 @@ class StorageIdentity:
 
     blobs: Blobs
     records: MongoStorageRecords
-    photos: Photos
+    photos: MongoPhotos
     _: KW_ONLY
     purpose: Purpose
     url: str

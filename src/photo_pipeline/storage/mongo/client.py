@@ -66,7 +66,7 @@ Document = dict[str, Any]
 Database = AsyncIOMotorDatabase[Document]
 Collection = AsyncIOMotorCollection[Document]
 Fields = Document | Sequence[str] | None  # a projection
-Order = Sequence[tuple[str, int]] | None
+type Order = Sequence[tuple[str, int]] | None
 
 
 @contextmanager

@@ -17,7 +17,7 @@ from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.index_keys import PRESET, SOURCES, keys_of, source_fields
 from photo_pipeline.domain.values.search.label_rules import allowed_labels
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.errors import IndexMissingError
 from photo_pipeline.storage.mongo.client import (
     Database,
@@ -176,7 +176,7 @@ def _current_search_fields(document: Document) -> dict[str, Any]:
         new_fields = {"preset.version": preset["version"]}
         facts = document.get("stages", {}).get(DETECT, {}).get("facts")
         if facts and document.get("found"):  # the stored tags may include withheld labels
-            new_fields["found.tags"] = SearchTerms.of(facts).tags
+            new_fields["found.tags"] = IndexedFacts.of(facts).tags
             updated_document["found"] = {**document["found"], "tags": new_fields["found.tags"]}
         return search_fields(updated_document) | new_fields
     except _UNREADABLE as error:

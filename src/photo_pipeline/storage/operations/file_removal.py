@@ -13,7 +13,7 @@ from photo_pipeline.errors import StorageFullError
 from photo_pipeline.storage.blobs import Blobs, photo_prefixes
 from photo_pipeline.storage.identity.confirmed_blobs import require_not_taken_over
 from photo_pipeline.storage.inventory import recorded_files
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.recovery_record_files import write_recovery_record
 from photo_pipeline.storage.upload_records import upload_record_key
 
@@ -37,7 +37,7 @@ def may_remove_files(photo: Photo) -> bool:
     return photo.removal is Removal.GONE
 
 
-async def remove_deleted(photo: Photo, photos: Photos, blobs: Blobs) -> str | None:
+async def remove_deleted(photo: Photo, photos: MongoPhotos, blobs: Blobs) -> str | None:
     """Remove the files and the vector of *photo*, if it is deleted and not in the trash.
 
     Return the reason if the storage keeps old versions. May raise a RetryableError.
@@ -48,7 +48,7 @@ async def remove_deleted(photo: Photo, photos: Photos, blobs: Blobs) -> str | No
 
 
 async def empty_trash(
-    tombstone: Photo, photos: Photos, blobs: Blobs, record: RecoveryRecord | None = None
+    tombstone: Photo, photos: MongoPhotos, blobs: Blobs, record: RecoveryRecord | None = None
 ) -> str | None:
     """Remove the texts and files of a photo in the trash, unless it is restored or preserved.
 
@@ -74,7 +74,7 @@ async def empty_trash(
     return why_kept
 
 
-async def remove_former_originals(photo: Photo, photos: Photos, blobs: Blobs) -> None:
+async def remove_former_originals(photo: Photo, photos: MongoPhotos, blobs: Blobs) -> None:
     """Remove the replaced originals of *photo* that do not wait for the archive."""
     for former in photo.former_originals:
         if not former.awaits_archive:
@@ -82,7 +82,7 @@ async def remove_former_originals(photo: Photo, photos: Photos, blobs: Blobs) ->
             await photos.retention.forget_former_original(photo.id, former.original)
 
 
-async def _remove_all(tombstone: Photo, photos: Photos, blobs: Blobs) -> str | None:
+async def _remove_all(tombstone: Photo, photos: MongoPhotos, blobs: Blobs) -> str | None:
     await photos.vectors.remove(tombstone.id, tombstone.run)
     reasons = [await blobs.delete_under(prefix) for prefix in photo_prefixes(tombstone.id)]
     return next(filter(None, reasons), None)

@@ -58,7 +58,7 @@ async def try_to_record(records: Iterable[RecoveryRecord], blobs: Blobs) -> None
 
 
 async def write_recovery_records_of(photo: Photo, blobs: Blobs) -> None:
-    """Write the recovery records of *photo*, as the callback of ``Photos.on_takedown``."""
+    """Write the recovery records of *photo*, as the callback of ``MongoPhotos.on_takedown``."""
     await try_to_record(recovery_records_of(photo), blobs)
 
 

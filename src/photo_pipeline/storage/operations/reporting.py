@@ -17,11 +17,12 @@ from photo_pipeline.domain.values.actor import Actor
 from photo_pipeline.domain.values.moderation import Verdict
 from photo_pipeline.domain.values.status import ReportKind
 from photo_pipeline.errors import NotAppealableError
-from photo_pipeline.storage.photos import Applied, Photos, update_even_in_trash
+from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.photos import Applied, update_even_in_trash
 
 
 async def add_report(
-    photos: Photos, photo_id: str, report: Report, *, reason: str | None, actor: Actor
+    photos: MongoPhotos, photo_id: str, report: Report, *, reason: str | None, actor: Actor
 ) -> Applied:
     """Add *report*, unless the photo already has a report with the same reference.
 
@@ -59,7 +60,7 @@ def _is_listed(photo: Photo, report: Report) -> bool:
     return has_room and listed_count(photo) < MAX_LISTED_EVER
 
 
-async def _is_repeated(photo: Photo, report: Report, photos: Photos) -> bool:
+async def _is_repeated(photo: Photo, report: Report, photos: MongoPhotos) -> bool:
     if report.reference is None:
         return False
     if listed_report(photo, report.reference):

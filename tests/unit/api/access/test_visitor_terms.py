@@ -21,7 +21,7 @@ from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.removal.trash import new_trash, photo_trashed
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.values.pictures.edit import PhotoEdit
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.domain.values.texts.fields import TextLayers
 from photo_pipeline.errors import SettingsError
@@ -68,7 +68,7 @@ def photo_with(tag: str, stages: Mapping[str, Any] | None = None, **fields: Any)
         "width": 640,
         "height": 480,
         "preset": Preset(name="web", stages={RESIZE: {}, **(stages or {})}),
-        "found": SearchTerms(tags=("cat", tag), colours=("red",)),
+        "found": IndexedFacts(tags=("cat", tag), colours=("red",)),
         "embedded": layers.embedded,
     }
     return Photo.model_validate(dict(photo) | layers.shown | defaults | fields)
@@ -157,10 +157,10 @@ async def test_topics_and_days_count_only_public_photos(key, visitors, names, te
 
 
 async def test_private_photos_do_not_displace_topics(key: Caller, world: World) -> None:
-    hidden_tags = SearchTerms(tags=[f"a{number}" for number in range(600)])
+    hidden_tags = IndexedFacts(tags=[f"a{number}" for number in range(600)])
     for _ in range(2):
         await world.photos.insert(photo_with("", private=True, found=hidden_tags))
-    await world.photos.insert(photo_with("", found=SearchTerms(tags=["zebra"])))
+    await world.photos.insert(photo_with("", found=IndexedFacts(tags=["zebra"])))
 
     topics = await replace(key, secret=PLAIN_KEY).json("/labels?limit=1")
 

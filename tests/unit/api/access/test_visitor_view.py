@@ -20,7 +20,7 @@ from photo_pipeline.api.endpoints.photos import days
 from photo_pipeline.api.services import recent
 from photo_pipeline.api.services.search.photo_query import PhotoTerms
 from photo_pipeline.api.services.search.visitor_search import VISITOR_TERMS
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.views.visitor import VisitorPhoto, visitor_photo
 from photo_pipeline.runtime.urls.public_url import UNKNOWN
 from support.api import api_over
@@ -173,7 +173,7 @@ async def labels(world: World, ids) -> list[str]:
     names = [f"cat {letter}" for letter in "abcdefghijklmnop"]
     for photo_id in ids.values():
         photo = await world.photos.get(photo_id)
-        changes = {"private": False, "found": SearchTerms(tags=names)}
+        changes = {"private": False, "found": IndexedFacts(tags=names)}
         await world.photos.become(photo.model_copy(update=changes))
     return names
 

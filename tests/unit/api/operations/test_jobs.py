@@ -7,7 +7,7 @@ import pytest
 
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.domain.photo import new_photo_id
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.storage.mongo import jobs as mongo_jobs
 from support.api import Client
@@ -23,7 +23,7 @@ async def _post(client: Client, path: str, body: Any) -> tuple[int, dict[str, An
 
 async def _photos(world: World) -> dict[str, str]:
     """Return the ids of three photos: one has a cat, one has failed, one is deleted."""
-    found = SearchTerms(tags=("cat",), faces=2)
+    found = IndexedFacts(tags=("cat",), faces=2)
     photos = {
         "cat": make_photo(status=PhotoStatus.DONE, found=found),
         "failed": make_photo(status=PhotoStatus.FAILED),

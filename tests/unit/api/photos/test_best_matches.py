@@ -18,7 +18,7 @@ from photo_pipeline.domain.photo import StageSlot
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.vectors import DIMENSIONS
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.runtime.lifecycle import run_in_background
 from photo_pipeline.runtime.settings.sections import SearchSettings
@@ -62,7 +62,7 @@ class Library:
 
     async def add_tagged(self, cosine: float, *tags: str, **changes: Any) -> str:
         facts = detection() | {"tags": [{"name": tag, "score": 0.9} for tag in tags]}
-        tagged = {"stages": {"detect": StageSlot(facts=facts)}, "found": SearchTerms.of(facts)}
+        tagged = {"stages": {"detect": StageSlot(facts=facts)}, "found": IndexedFacts.of(facts)}
         return await self.add(cosine, **tagged | changes)
 
     async def get(self, path: str, status: int = 200) -> Any:
@@ -225,7 +225,7 @@ async def test_demeaning_name_of_a_tag_finds_no_people(library: Library) -> None
 
 
 async def test_label_alone_finds_no_people(library: Library) -> None:
-    labelled = SearchTerms(tags=("dog",))
+    labelled = IndexedFacts(tags=("dog",))
     await library.add_tagged(0.05, "person", "horse", found=labelled)
     with_dog = await library.add_tagged(0.05, "person", "dog")
     without_person = await library.add_tagged(0.03, found=labelled)

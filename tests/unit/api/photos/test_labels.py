@@ -7,7 +7,7 @@ import pytest
 from aiohttp import web
 
 from photo_pipeline.domain.photo import first_id
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from support.api import Client, api_over
 from support.labels import allowing
 from support.pipeline import World, make_photo
@@ -28,7 +28,7 @@ PHOTOS = [
 async def app() -> web.Application:
     world = World(mongodb=True)
     for day, (name, tags, colours) in enumerate(PHOTOS, 1):
-        found = SearchTerms(tags=tags, colours=colours)
+        found = IndexedFacts(tags=tags, colours=colours)
         photo_id = first_id(datetime(2026, 12, day, tzinfo=UTC))
         await world.photos.insert(make_photo(id=photo_id, filename=name, found=found))
     return api_over(world)

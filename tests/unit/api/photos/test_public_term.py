@@ -10,7 +10,7 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.presets.preset import Preset, Serve
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.values.pictures.content_credentials import Credentials
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.runtime.urls.public_url import PublicUrl
 from photo_pipeline.runtime.urls.signed_urls import Signer
@@ -37,7 +37,7 @@ def _photo(filename: str, **changes: Any) -> Photo:
         slot = slot_with(stage, [name])
         with_sidecar = slot.renditions[0].model_copy(update={"credentials": SIDECAR})
         slots[stage] = slot.model_copy(update={"renditions": (with_sidecar,)})
-    fields = {"stages": slots, "found": SearchTerms(tags=("cat",)), "width": 640, "height": 480}
+    fields = {"stages": slots, "found": IndexedFacts(tags=("cat",)), "width": 640, "height": 480}
     return make_photo(list(STAGES), filename=filename, status=PhotoStatus.DONE, **fields | changes)
 
 

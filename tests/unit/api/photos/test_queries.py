@@ -12,7 +12,7 @@ from photo_pipeline.api.endpoints.photos import status
 from photo_pipeline.api.services import SERVICES
 from photo_pipeline.api.services.search.photo_choice import SHOWN_IDS
 from photo_pipeline.domain.photo import PhotoError, first_id
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.runtime import poller
 from support.api import Client
@@ -123,8 +123,8 @@ async def test_unknown_parameter_error_lists_the_known_ones(client: Client) -> N
     ],
 )
 async def test_filters(world: World, client: Client, query: str, found: str) -> None:
-    blue = SearchTerms(colours=("blue",), tags=("tabby",), faces=1)
-    grey = SearchTerms(colours=("grey",), tags=("tiger cat",), faces=2)
+    blue = IndexedFacts(colours=("blue",), tags=("tabby",), faces=1)
+    grey = IndexedFacts(colours=("grey",), tags=("tiger cat",), faces=2)
     error = PhotoError(code="unreadable_image", message="m", fingerprint="0123456789abcdef")
     ids = {}
     for name, changes in {
@@ -302,7 +302,7 @@ async def test_large_pages_are_compressed_for_clients_that_accept_it(
 
 async def test_labels_in_use_are_offered(client: Client, world: World) -> None:
     for tags in (("cat", "tabby"), ("cat", "car"), ("car", "cat")):
-        await world.photos.insert(make_photo(found=SearchTerms(tags=tags)))
+        await world.photos.insert(make_photo(found=IndexedFacts(tags=tags)))
     for query, expected in (
         ("prefix=CA", [("cat", 3), ("car", 2)]),
         ("prefix=ca&limit=1", [("cat", 3)]),

@@ -19,7 +19,7 @@ from photo_pipeline.domain.rules.removal.erasure import erased_terms
 from photo_pipeline.domain.rules.removal.trash import new_trash, photo_trashed
 from photo_pipeline.domain.values.claims import Claim, JobRef, only
 from photo_pipeline.domain.values.provenance import Origin
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus, StageStatus
 from photo_pipeline.storage.photos import Selection
 from support.api import Client
@@ -53,7 +53,7 @@ def uploaded(at: datetime) -> dict[str, Any]:
 
 
 def detected(**terms: Any) -> dict[str, Any]:
-    return {"found": SearchTerms(**terms)}
+    return {"found": IndexedFacts(**terms)}
 
 
 def failed(code: str = "timeout", fingerprint: str | None = None) -> dict[str, Any]:

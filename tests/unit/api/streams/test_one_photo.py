@@ -21,7 +21,7 @@ from photo_pipeline.domain.messages.bodies import StatusEvent, latest_event
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.rules.changes import photo_requeued
 from photo_pipeline.errors import InvalidRequestError
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.photo_lifecycle import REVISIONS, PhotoLifecycle
 from support.pipeline import STAGES, World, make_photo
 from support.polling import poll_quickly
@@ -29,7 +29,7 @@ from support.waiting import DEADLINE_S
 
 
 @pytest.fixture
-def photos(world: World) -> Photos:
+def photos(world: World) -> MongoPhotos:
     return world.photos
 
 
@@ -41,7 +41,7 @@ def _hint(router: HintRouter, event: StatusEvent) -> None:
 @pytest.mark.parametrize("seed", range(20))
 @pytest.mark.parametrize("since", [None, 0, 3, REVISIONS - 1])
 async def test_a_stream_is_complete_whatever_hints_arrive(
-    photos: Photos, monkeypatch: pytest.MonkeyPatch, since: int | None, seed: int
+    photos: MongoPhotos, monkeypatch: pytest.MonkeyPatch, since: int | None, seed: int
 ) -> None:
     poll_quickly(monkeypatch)
     rng = random.Random(seed)  # noqa: S311  # seeded, not for secrets
@@ -76,7 +76,7 @@ async def test_a_stream_is_complete_whatever_hints_arrive(
         assert body["revision"] == message.revision
 
 
-async def test_a_flood_of_hints_overflows_an_inbox_and_loses_nothing(photos: Photos) -> None:
+async def test_a_flood_of_hints_overflows_an_inbox_and_loses_nothing(photos: MongoPhotos) -> None:
     router = HintRouter(photos, ChangeFeed(photos))
     story = await PhotoLifecycle.begin(photos)
     with router.subscribe(story.id) as inbox:
@@ -91,7 +91,7 @@ async def test_a_flood_of_hints_overflows_an_inbox_and_loses_nothing(photos: Pho
 
 
 async def test_a_client_of_the_first_run_gets_the_second_too(
-    photos: Photos,
+    photos: MongoPhotos,
 ) -> None:
     story = await PhotoLifecycle.begin(photos)
     await story.turns()
@@ -107,7 +107,7 @@ async def test_a_client_of_the_first_run_gets_the_second_too(
     assert events == list(range(4, REVISIONS + 2))
 
 
-async def test_a_stream_ends_when_its_client_has_disconnected(photos: Photos) -> None:
+async def test_a_stream_ends_when_its_client_has_disconnected(photos: MongoPhotos) -> None:
     story = await PhotoLifecycle.begin(photos)
     with HintRouter(photos, ChangeFeed(photos)).subscribe(story.id) as inbox:
         events = [f.revision async for f in stream_photo(photos, inbox, story.id, 0, lambda: True)]
@@ -166,7 +166,7 @@ def test_a_future_time_means_now(text: str) -> None:
     assert since.tzinfo is UTC
 
 
-async def _take(photos: Photos, inbox: Inbox, since: datetime | None) -> list[dict[str, Any]]:
+async def _take(photos: MongoPhotos, inbox: Inbox, since: datetime | None) -> list[dict[str, Any]]:
     """Read until the inbox ends."""
     inbox.shutdown()
     events: list[dict[str, Any]] = []
@@ -179,7 +179,7 @@ async def _take(photos: Photos, inbox: Inbox, since: datetime | None) -> list[di
 
 
 @pytest.mark.mongodb
-async def test_the_stream_of_all_photos_begins_with_a_snapshot(photos: Photos) -> None:
+async def test_the_stream_of_all_photos_begins_with_a_snapshot(photos: MongoPhotos) -> None:
     story, other = await PhotoLifecycle.begin(photos), await PhotoLifecycle.begin(photos)
     inbox: Inbox = asyncio.Queue()
     for hint in await story.turns(2):
@@ -193,7 +193,7 @@ async def test_the_stream_of_all_photos_begins_with_a_snapshot(photos: Photos) -
 
 
 @pytest.mark.mongodb
-async def test_changes_after_the_snapshot_follow_it(photos: Photos) -> None:
+async def test_changes_after_the_snapshot_follow_it(photos: MongoPhotos) -> None:
     story = await PhotoLifecycle.begin(photos)
     inbox: Inbox = asyncio.Queue()
     stream = stream_all_photos(photos, inbox, None)
@@ -205,7 +205,7 @@ async def test_changes_after_the_snapshot_follow_it(photos: Photos) -> None:
 
 @pytest.mark.mongodb
 async def test_a_replay_has_all_changes_of_photos_that_changed_since(
-    photos: Photos,
+    photos: MongoPhotos,
 ) -> None:
     now = utc_now()
     old = await PhotoLifecycle.begin(photos, _aged(now - RESUME_OVERLAP - timedelta(seconds=1)))
@@ -226,7 +226,7 @@ def _aged(at: datetime) -> Photo:
     return photo.model_copy(update={"timeline": entries})
 
 
-async def test_a_photo_that_changes_during_the_replay_is_not_repeated(photos: Photos) -> None:
+async def test_a_photo_that_changes_during_the_replay_is_not_repeated(photos: MongoPhotos) -> None:
     """It moves to the end of the index that the replay reads, and is found a second time."""
     story = await PhotoLifecycle.begin(photos)
     photo = await photos.get(story.id)
@@ -246,7 +246,7 @@ async def test_a_photo_that_changes_during_the_replay_is_not_repeated(photos: Ph
     assert [message["revision"] for message in events] == [1, 2, 3, 4]
 
 
-async def test_a_long_replay_does_not_block_other_tasks(photos: Photos) -> None:
+async def test_a_long_replay_does_not_block_other_tasks(photos: MongoPhotos) -> None:
     """Neither a fast client nor MongoDB, which returns thousands at once, makes it wait."""
 
     async def changed_since(_: datetime) -> Any:

@@ -19,7 +19,7 @@ from photo_pipeline.domain.values.search.label_rules import (
     allow_labels,
     shown_facts,
 )
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.views.document import status_document
 from photo_pipeline.domain.views.review_item import review_item
 from photo_pipeline.domain.views.summary import summary
@@ -51,7 +51,7 @@ def test_stored_demeaning_labels_are_neither_shown_nor_searched() -> None:
     assert status_document(photo).detection == named("labels", crib=0.2) | {"groups": []}
     assert summary(photo).labels == ["crib"]
     assert list(review_item(photo, Moderation(gate=Gate.HOLD), UNKNOWN).labels) == ["crib"]
-    assert SearchTerms.of(slot.facts).tags == ("crib",)
+    assert IndexedFacts.of(slot.facts).tags == ("crib",)
 
 
 @pytest.mark.parametrize(
@@ -69,7 +69,7 @@ def test_stored_demeaning_labels_are_neither_shown_nor_searched() -> None:
 )
 def test_person_is_no_animal_and_no_rubbish(facts: dict[str, Any], expected: str) -> None:
     labels = named("labels", beagle=0.3, ashcan=0.2)
-    assert SearchTerms.of(facts | labels).tags == tuple(expected.split())
+    assert IndexedFacts.of(facts | labels).tags == tuple(expected.split())
 
 
 @pytest.mark.parametrize(
@@ -86,14 +86,14 @@ def test_person_is_neither_wildlife_nor_macro(facts: dict[str, Any], expected: s
     names = ("nature", "macro", "wildlife")
     genres = [{"name": name, "score": 0.5, "detail": True} for name in names]
     with_genres = facts | {"tags": [*facts.get("tags", ()), *genres]}
-    assert SearchTerms.of(with_genres).tags == tuple(expected.split())
+    assert IndexedFacts.of(with_genres).tags == tuple(expected.split())
 
 
 def test_operators_own_names_are_not_filtered() -> None:
     own = named("tags", gorilla=0.9, person=0.6) | named("rules", rifle=0.7)
     own["objects"] = [{"label": "revolver", "score": 0.8}]
     assert shown_facts(own) == own
-    assert SearchTerms.of(own).tags == ("gorilla", "person", "revolver")
+    assert IndexedFacts.of(own).tags == ("gorilla", "person", "revolver")
 
 
 @pytest.mark.parametrize(
@@ -125,7 +125,7 @@ def test_allowed_labels_are_shown_and_searched(allowed: list[str], expected: lis
     photo = make_photo((DETECT,)).model_copy(update={"stages": {DETECT: slot}})
     with allowing(*allowed):
         assert list(review_item(photo, Moderation(gate=Gate.HOLD), UNKNOWN).labels) == expected
-        assert set(SearchTerms.of(slot.facts).tags) == {*expected, "person"}
+        assert set(IndexedFacts.of(slot.facts).tags) == {*expected, "person"}
 
 
 def test_misspelt_allowed_label_gets_a_suggestion() -> None:

@@ -16,7 +16,7 @@ TOKEN_PREFIX: Final = "phototoken_"  # noqa: S105  # identifies a token without 
 TOKEN_SCOPES: Final = (Scope.UPLOAD, Scope.READ, Scope.EDIT)
 
 TOKENS: Final = web.AppKey("tokens", MongoTokens)
-BanCheck = Callable[[str], Awaitable[bool]]  # whether this owner is banned
+type BanCheck = Callable[[str], Awaitable[bool]]  # whether this owner is banned
 IS_BANNED: Final[web.AppKey[BanCheck]] = web.AppKey("is_banned")
 
 

@@ -60,7 +60,7 @@ _API_ROLE: Final = "api"
 _RECONCILE: Final = "reconcile"
 _SEARCH: Final = "search"
 
-_Operation = tuple[str, Json]  # an operation's id, and its object in the AsyncAPI document
+type _Operation = tuple[str, Json]  # an operation's id, and its object in the AsyncAPI document
 
 
 @cache

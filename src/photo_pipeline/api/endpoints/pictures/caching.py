@@ -46,7 +46,7 @@ class ByShare:
     share: Share
 
 
-Grant = Public | BySignature | ByKey | ByShare
+type Grant = Public | BySignature | ByKey | ByShare
 
 
 def rendition_cache(

@@ -63,7 +63,7 @@ from photo_pipeline.storage.blobs import is_size
 
 log = structlog.get_logger()
 
-Find = Callable[[web.Request, Served, Lookup], Awaitable[StoredFile]]
+type Find = Callable[[web.Request, Served, Lookup], Awaitable[StoredFile]]
 
 _SIGNATURE_ERRORS: Final = (errors.InvalidSignatureError, errors.SignatureExpiredError)
 

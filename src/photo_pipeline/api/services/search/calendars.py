@@ -92,4 +92,4 @@ class TakenCalendar:
         return await self.photos.counts.selected(one_day)
 
 
-Calendar = UploadCalendar | TakenCalendar
+type Calendar = UploadCalendar | TakenCalendar

@@ -35,7 +35,7 @@ _NEVER_MATCHES: Final = (
 _GOOD_COLUMNS: Final = ("sha256", "dct_hash", "phash", "phash64")
 _UNSUPPORTED_BY_LENGTH: Final = {32: "an MD5 hash", 40: "a SHA-1 hash", 96: "a SHA-384 hash"}
 
-Hashes = Mapping[str, str]
+type Hashes = Mapping[str, str]
 """The fields ``sha256`` and ``hash`` of a picture, at least one of them."""
 
 

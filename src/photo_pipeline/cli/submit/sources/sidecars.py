@@ -32,7 +32,7 @@ from photo_pipeline.runtime.settings.s3_url import S3Url
 
 _COPY_SUFFIX: Final = re.compile(r"(?:-[^\d-]*)?(?:\(\d+\))?$")  # such as "-edited(1)"
 
-FlickrFolders = Callable[[], Iterable[Folder]]
+type FlickrFolders = Callable[[], Iterable[Folder]]
 """Returns other folders to search, as Flickr exports its JSON in a separate ZIP."""
 
 

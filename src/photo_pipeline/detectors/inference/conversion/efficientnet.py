@@ -23,7 +23,7 @@ EPSILON: Final = 1e-5  # Batch normalisation uses this epsilon, as in training.
 STEM_STRIDE: Final = 2
 STAGE_STRIDES: Final = (1, 2, 2, 2, 1, 2, 1)  # for the first block of each stage
 
-Weights = Mapping[str, NDArray[Any]]
+type Weights = Mapping[str, NDArray[Any]]
 
 
 def convert(data: bytes) -> bytes:

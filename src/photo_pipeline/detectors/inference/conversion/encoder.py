@@ -17,7 +17,7 @@ HEADS: Final = 12
 HEAD_WIDTH: Final = 64
 LAYERS: Final = 12
 
-Shapes = dict[str, tuple[int, ...]]
+type Shapes = dict[str, tuple[int, ...]]
 
 
 def layer_shapes(name: str, *shape: int) -> Shapes:

@@ -30,7 +30,7 @@ _TYPE_BITS: Final = 3  # the key of a field is its number, followed by its wire 
 _GRAPH, _INPUT, _OUTPUT, _VALUE_INFO = 7, 11, 12, 13  # fields of ModelProto and GraphProto
 
 Attribute = int | float | str | Sequence[int]
-Dimension = int | str  # a fixed size, or the name of a variable size
+type Dimension = int | str  # a fixed size, or the name of a variable size
 
 
 class GraphNode(NamedTuple):

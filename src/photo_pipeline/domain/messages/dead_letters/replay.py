@@ -49,7 +49,7 @@ class NotifyDeletion:
     photo: Photo
 
 
-Replay = RunAgain | SendAgain | NotifyAgain | NotifyDeletion
+type Replay = RunAgain | SendAgain | NotifyAgain | NotifyDeletion
 
 
 def decide(

@@ -31,7 +31,7 @@ from photo_pipeline.domain.rules.changes import Change, PurgeCause
 from photo_pipeline.domain.rules.runs.editing import held_as_uncovered, with_new_picture
 from photo_pipeline.domain.rules.runs.reprocessing import REQUEST_TIME, rerun
 from photo_pipeline.domain.values.owners import replacement_of
-from photo_pipeline.domain.values.search.terms import SearchTerms
+from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.status import EventType, PhotoStatus, ReplacementStatus
 from photo_pipeline.domain.values.texts.fields import EMBEDDED, TextLayers, embedded_layer
 from photo_pipeline.domain.values.texts.licence import LICENCE_TEXTS
@@ -214,7 +214,7 @@ def candidate_swapped(
 def _with_verdict(photo: Photo, new: Photo, label: str | None, at: datetime) -> Photo:
     """Return *new* with the verdict and the search terms that follow from its detection."""
     verdict = verdicts.on_replacement(photo, new, label, at)
-    found = SearchTerms.of(new.facts(DETECT)) if DETECT in new.pipeline else None
+    found = IndexedFacts.of(new.facts(DETECT)) if DETECT in new.pipeline else None
     return replace(new, moderation=verdict, found=found)
 
 

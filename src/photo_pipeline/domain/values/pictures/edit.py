@@ -14,10 +14,10 @@ from photo_pipeline.runtime.text.user_input import split_list
 
 Point = tuple[float, float]
 """x and y, as fractions of a picture from its upper left corner."""
-Area = tuple[float, float, float, float]
+type Area = tuple[float, float, float, float]
 """Left, top, right and bottom, as fractions of a picture."""
 _Angle = Literal[0, 90, 180, 270]
-_Box = tuple[float, float, float, float]
+type _Box = tuple[float, float, float, float]
 """Left, top, width and height, as fractions of a picture."""
 Size = tuple[int, int]
 

@@ -100,7 +100,7 @@ class HashedCrop(NamedTuple):
         return HashedCrop(self.y, self.x, self.radius, _transposed(self.hash))
 
 
-_Pair = tuple[HashedCrop, HashedCrop]
+type _Pair = tuple[HashedCrop, HashedCrop]
 
 
 class _Orientation(NamedTuple):

@@ -88,7 +88,7 @@ class LabelNames:
         return tuple(sorted(labels, key=best_first))
 
 
-_Words = list[tuple[str, str]]  # sorted pairs of a word and its label
+type _Words = list[tuple[str, str]]  # sorted pairs of a word and its label
 
 
 def _each_name(names: str | list[str]) -> Iterator[str]:

@@ -43,7 +43,7 @@ _SPANISH_PREFIX: Final = re.compile(
 )
 _SPANISH_PLURALS: Final = (("s", ""), ("es", ""), ("ces", "z"))  # perros, trenes, peces
 
-_TagsByName = Mapping[str, Collection[str]]
+type _TagsByName = Mapping[str, Collection[str]]
 
 
 class TagNames:

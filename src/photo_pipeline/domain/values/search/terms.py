@@ -37,7 +37,7 @@ gets the name of the nearest sample in Lab."""
 COLOUR_NAMES: Final = tuple(name for name, _ in NAMED)
 
 
-class SearchTerms(BaseModel, frozen=True, extra="ignore"):
+class IndexedFacts(BaseModel, frozen=True, extra="ignore"):
     """A copy of searchable facts, which exists only for database indexes.
 
     ``hash`` is the DCT hash. The difference hash is not used, because it confuses all objects with

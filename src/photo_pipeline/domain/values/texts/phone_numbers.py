@@ -81,7 +81,7 @@ _ROW_OF_NUMBERS: Final = re.compile(
     rf"{_START}{_SIZE.pattern}([ ,/-]{{1,3}}{_SIZE.pattern}){{2,}}{_END}"
 )
 
-Span = tuple[int, int]
+type Span = tuple[int, int]
 
 
 def find_phone_numbers(text: str) -> Iterator[Span]:

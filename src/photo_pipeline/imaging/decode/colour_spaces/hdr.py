@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from photo_pipeline.imaging.decode.colour_spaces.icc_curves import Numbers
 from photo_pipeline.imaging.decode.colour_spaces.icc_profiles import PQ
 
-Light = NDArray[np.float32]
+type Light = NDArray[np.float32]
 
 WHITE_NITS: Final = 203.0  # cd/m², the reference white of ITU-R BT.2408
 NOMINAL_PEAK: Final = 1000 / WHITE_NITS  # of the display that HLG is made for

@@ -15,7 +15,7 @@ _CURVE_VALUES_AT: Final = 12
 _PARAMETER_NAMES: Final = {0: "g", 1: "gab", 2: "gabc", 3: "gabcd", 4: "gabcdef"}
 """The parameters of a parametric curve, by its function type (10.18)."""
 
-Numbers = NDArray[np.float64]
+type Numbers = NDArray[np.float64]
 
 
 def matrix_to_xyz(tags: Tags) -> Numbers:

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from operator import mul
 from typing import Final
 
-Tags = dict[bytes, bytes]
+type Tags = dict[bytes, bytes]
 Vector = tuple[float, float, float]
 
 D65: Final = (0.3127, 0.3290)

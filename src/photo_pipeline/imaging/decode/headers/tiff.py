@@ -43,7 +43,7 @@ class TiffEntry(NamedTuple):
     at: int = 0
 
 
-Tags = dict[int, TiffEntry]  # by tag
+type Tags = dict[int, TiffEntry]  # by tag
 _MISSING: Final = TiffEntry(0, 0, b"")
 
 

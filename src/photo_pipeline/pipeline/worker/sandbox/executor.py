@@ -36,7 +36,7 @@ log = structlog.get_logger()
 
 _TEXTS: Final = TypeAdapter(dict[str, str])
 
-Input = bytes | BinaryIO
+type Input = bytes | BinaryIO
 """What a stage reads: bytes, or an open file with a descriptor."""
 
 

@@ -33,7 +33,7 @@ _IDS_PER_BATCH: Final = 5000
 
 _BY_ID: Final = [("_id", ASCENDING)]
 
-_Sort = Sequence[tuple[str, int]]
+type _Sort = Sequence[tuple[str, int]]
 
 
 async def find_photos(

@@ -62,7 +62,7 @@ _LATEST: Final = [("finished_at", DESCENDING)]
 
 
 class MongoPhotoCounts:
-    """Implements ``SiteCounts``. A library is all photos, or all photos of some owners."""
+    """Implements ``ScopedCounts``. A library is all photos, or all photos of some owners."""
 
     def __init__(self, database: Database, order: UploadOrder) -> None:
         self._collection = database["photos"]
@@ -169,6 +169,10 @@ class MongoPhotoCounts:
         return first_ids
 
     async def ended(self, begin: datetime, end: datetime) -> Ended | None:
+        """Count the photos that ended from *begin* up to, but not including *end*.
+
+        Return None while the index for it is being created.
+        """
         between = {"finished_at": {"$gte": begin, "$lt": end}}
         done = {"status": PhotoStatus.DONE, **between}
         failed = {"status": PhotoStatus.FAILED, **between}
@@ -186,6 +190,7 @@ class MongoPhotoCounts:
         return Ended(done_count, failed_count, typical_s)
 
     async def under_review(self) -> int:
+        """Count the photos that wait for a moderator."""
         counts = await self._count_or_estimate(
             {"waiting": HELD, "reported": ONLY_REPORTED},
             estimates.EXACT_UP_TO,
@@ -199,14 +204,20 @@ class MongoPhotoCounts:
         return Estimate(total) if is_estimated else total
 
     async def preset_names(self) -> list[str]:
+        """Return the names of the presets that photos have, including deleted photos."""
         prefix = preset_key("")
         keys = await distinct_keys(self._collection, KEYS, prefix, None)
         return [key.removeprefix(prefix) for key in keys if ":" not in key]  # no versions
 
     async def of_uploader(self, name: str) -> Mapping[Verdict, int]:
+        """Count the photos of an uploader that wait for a moderator or were rejected, by verdict.
+
+        Each count stops at MAX_COUNTED.
+        """
         return await self._count_by_verdict({"uploaded_by": name})
 
     async def of_owner(self, owner: str) -> Mapping[Verdict, int]:
+        """Like ``of_uploader``, but count the photos of an owner."""
         counts = await self._count_by_verdict({"owner": owner})
         tombstones = {"owner": owner, **WAS_REJECTED}  # rejected photos still count after deletion
         with mongo_errors():

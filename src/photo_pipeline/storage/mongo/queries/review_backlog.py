@@ -11,8 +11,8 @@ from photo_pipeline.domain.values.moderation import WAITING
 from photo_pipeline.domain.values.status import REVIEW_EVENTS
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, Document
+from photo_pipeline.storage.mongo.queries.photo_counts import MongoPhotoCounts
 from photo_pipeline.storage.mongo.queries.review import HELD, reported_in_trash, waiting_for
-from photo_pipeline.storage.photos import SiteCounts
 
 MAX_READ: Final = 1000
 """No index has the time at which a wait began, so each query reads at most this many photos. In a
@@ -30,12 +30,12 @@ _WAIT_FIELDS: Final[Document] = {
 class MongoReviewBacklog:
     """A photo with several causes belongs to the first of these: appeal, report, detection."""
 
-    def __init__(self, database: Database, counts: SiteCounts) -> None:
+    def __init__(self, database: Database, counts: MongoPhotoCounts) -> None:
         self._photos = database["photos"]
         self._counts = counts
 
     async def count(self) -> Mapping[ReviewCause, int]:
-        """Count the waiting photos by cause. The sum is that of ``SiteCounts.under_review``."""
+        """Count the waiting photos by cause. The sum is that of ``counts.under_review``."""
         appeals = await self._count(ReviewCause.APPEAL)
         reports = await self._count(ReviewCause.REPORT)
         # The total needs only an index for the held photos, of which there may be very many.

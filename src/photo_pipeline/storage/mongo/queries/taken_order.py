@@ -28,7 +28,7 @@ MAX_BURST: Final = 128  # More photos of one second, such as scans, stay in the 
 
 _BEFORE_TIME: Final = ("owner", "folder", "status")  # the fields that precede it in its indexes
 
-_Sort = list[tuple[str, int]]
+type _Sort = list[tuple[str, int]]
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,7 @@ from pydantic import ValidationError
 from photo_pipeline.detectors.registry import DETECTORS
 from photo_pipeline.domain.values.search.terms import (
     MAX_DUPLICATE_DISTANCE,
-    SearchTerms,
+    IndexedFacts,
     bands,
     hamming,
 )
@@ -206,7 +206,7 @@ def test_objects_of_the_same_outline_on_white_are_no_near_duplicates() -> None:
     for seed in (2, 4, 5):
         photo = Image.new("RGB", (900, 900), "white")
         photo.paste(scene(seed).resize((400, 400)), (250, 250), outline)
-        hashes.append(SearchTerms.of(facts(photo)).hash or "")
+        hashes.append(IndexedFacts.of(facts(photo)).hash or "")
     assert (
         min(hamming(one, other) for one, other in combinations(hashes, 2))
         > 2 * MAX_DUPLICATE_DISTANCE

@@ -18,7 +18,7 @@ from photo_pipeline.detectors.vocabulary import Word
 from photo_pipeline.domain.presets.detect import DEFAULT_MIN_RULE, DetectParameters
 from photo_pipeline.domain.presets.stored import moderation_parameters
 from photo_pipeline.domain.values.search.label_rules import shown_facts
-from photo_pipeline.domain.values.search.terms import SearchTerms, detail_tags
+from photo_pipeline.domain.values.search.terms import IndexedFacts, detail_tags
 from photo_pipeline.imaging.views import Views
 from photo_pipeline.pipeline.stages.detect import STAGE
 
@@ -161,7 +161,7 @@ def test_genre_is_a_searchable_detail_that_meets_no_rule(runs: list[PictureVecto
     runs.append(_seen(landscape=4))
     facts = _facts(rules={"view": ["a landscape"]})
     assert facts["tags"][1:] == [{"name": "landscape", "score": 0.5, "detail": True}]
-    assert "landscape" in SearchTerms.of(facts).tags
+    assert "landscape" in IndexedFacts.of(facts).tags
     assert detail_tags(facts) == {"landscape"}, "a deletion does not select by it"
     assert facts["rules"] == []
 

@@ -24,7 +24,7 @@ from photo_pipeline.domain.rules.vectors import VECTOR_BYTES
 from photo_pipeline.domain.values.facts.detect import DetectFacts
 from photo_pipeline.domain.values.pictures.framing import SaliencyProfile
 from photo_pipeline.domain.values.search.label_rules import PEOPLE
-from photo_pipeline.domain.values.search.terms import SearchTerms, as_tag
+from photo_pipeline.domain.values.search.terms import IndexedFacts, as_tag
 from photo_pipeline.domain.values.stage import ORIGINAL
 from photo_pipeline.imaging.decode.opening import open_upright
 from photo_pipeline.imaging.resize.crop import crop_region, shown_share, towards_subject
@@ -105,7 +105,7 @@ def test_sample_gets_the_tags_of_its_subject(sample: str) -> None:
     scores = [tag["score"] for tag in facts["tags"]]
     assert scores == sorted(scores, reverse=True)
     assert 0.5 <= scores[-1] <= scores[0] <= 1
-    assert needed <= set(SearchTerms.of(facts).tags)
+    assert needed <= set(IndexedFacts.of(facts).tags)
 
 
 def test_samples_get_few_false_tags() -> None:

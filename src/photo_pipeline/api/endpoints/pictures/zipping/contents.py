@@ -46,7 +46,7 @@ _FATAL_ERRORS: Final = (errors.StoreUnavailableError, errors.StorageDownError)
 _BATCH_SIZE: Final = 50  # status documents per query
 _REMARKS_FILE: Final = "missing photos.txt"
 
-Find = Callable[[Photo], Awaitable[StoredFile]]
+type Find = Callable[[Photo], Awaitable[StoredFile]]
 """Return the picture of a photo, or raise the same error as a request for that single picture."""
 
 

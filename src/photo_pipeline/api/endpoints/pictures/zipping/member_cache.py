@@ -16,7 +16,7 @@ from cachetools import LRUCache
 from photo_pipeline import errors
 from photo_pipeline.api.endpoints.pictures.zipping.plan import Member, member_of
 from photo_pipeline.domain.rules.shares import Share
-from photo_pipeline.storage.photos import Photos
+from photo_pipeline.storage.mongo.photos import MongoPhotos
 
 MAX_CACHED: Final = 20_000  # two links of the largest size; a member takes under a kilobyte
 BATCH_SIZE: Final = 100  # status documents per query
@@ -30,7 +30,7 @@ class MemberCache:
     The revision would not do as a key, because a change of claims may keep it.
     """
 
-    def __init__(self, photos: Photos) -> None:
+    def __init__(self, photos: MongoPhotos) -> None:
         self._photos = photos
         self._cache: LRUCache[tuple[str, bytes], Member | None] = LRUCache(MAX_CACHED)
 

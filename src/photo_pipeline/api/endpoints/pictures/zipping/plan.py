@@ -61,7 +61,7 @@ def member_of(photo_id: str, photo: Photo | None, share: Share) -> Member:
     )
 
 
-Recheck = Callable[[Member], Awaitable[Member]]
+type Recheck = Callable[[Member], Awaitable[Member]]
 """Return a member as it is now, or raise if it is no longer allowed or the same."""
 
 
