@@ -35,7 +35,7 @@ OWNER, UPLOADER = EndUser("ada"), EndUser(None, {"preset": "web"})
 HIDDEN = {
     "StatusDocument": "uploaded_by reports report_count preserve_until next_step",
     "StageDocument": "worker",
-    "TimelineDocument": "worker by key_id by_owner job reason statement",
+    "TimelineDocument": "worker by key_id by_owner job reason statement is_undo",
     "StatusEvent": "worker by key_id by_owner job reason statement",
     "StatusHint": "worker by key_id by_owner job reason statement earlier",
     "Moderation": "score band reason by flags blocklist_label held_by_report version incomplete",
