@@ -34,6 +34,7 @@ OWNER, UPLOADER = EndUser("ada"), EndUser(None, {"preset": "web"})
 
 HIDDEN = {
     "StatusDocument": "uploaded_by reports report_count preserve_until next_step",
+    "VisitorPhoto": "owner",
     "StageDocument": "worker",
     "TimelineDocument": "worker by key_id by_owner job reason statement is_undo",
     "StatusEvent": "worker by key_id by_owner job reason statement",

@@ -97,9 +97,9 @@ async def test_unknown_parameter_error_lists_the_known_ones(client: Client) -> N
     known = (
         "limit, cursor, partial, q, preset, outdated, from, to, deleted_from, deleted_to, "
         "deleted_by_job, hidden_by_job, restorable, taken_from, taken_to, creator, keyword, "
-        "filename, rating, owner, folder, batch, metadata.KEY, status, public, stage, error, "
-        "fingerprint, label, faces, color, match, source, alt_text, sha256, id, view, about, "
-        "order, count"
+        "filename, rating, licence, orientation, owner, folder, batch, metadata.KEY, status, "
+        "public, stage, error, fingerprint, label, faces, color, match, source, alt_text, sha256, "
+        "former_sha256, id, view, about, order, count"
     )
     assert problem["detail"] == f"invalid query: since: is unknown; known: {known}"
 

@@ -29,7 +29,15 @@ IMPURE = {
 }  # fmt: skip
 OURS = tuple(
     f"photo_pipeline.{name}"
-    for name in ("detectors", "domain", "errors", "imaging", "runtime.text", "pipeline.transforms")
+    for name in (
+        "detectors",
+        "domain",
+        "errors",
+        "imaging",
+        "pipeline.transforms",
+        "runtime.omitted_fields",
+        "runtime.text",
+    )
 )
 
 
