@@ -54,6 +54,8 @@ def erased_photo(tombstone: Photo, erasure: Erasure) -> Photo:
         created_at=tombstone.created_at,
         updated_at=tombstone.updated_at,
         finished_at=tombstone.finished_at,
+        published_at=tombstone.published_at,
+        tracks_publication=tombstone.tracks_publication,
     )
 
 
