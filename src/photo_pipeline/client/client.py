@@ -102,7 +102,9 @@ class Client:
     ) -> None:
         authorization = {"Authorization": f"Bearer {key.strip()}"} if key else {}
         self._http = self._transport_class(url, {**authorization, **(headers or {})}, timeout_s)
-        self._is_share = (key or "").strip().startswith(SHARE_PREFIX)
+        is_share = (key or "").strip().startswith(SHARE_PREFIX)
+        # With the token of a share, the parameter would drop a guest's private photos.
+        self._visitor_view = {} if is_share else {"view": VISITOR}
 
     async def __aenter__(self) -> Self:
         self._http.open()
@@ -191,6 +193,11 @@ class Client:
         async with self._http.request("GET", url, limit_s=CONNECT_S, wait_s=wait_s) as response:
             return parse(StatusDocument, await read_object(response, HTTPStatus.OK))
 
+    async def status_as_visitor(self, photo_id: Id) -> VisitorPhoto:
+        """Return what anybody may see of a public photo. The id of any other photo is unknown."""
+        photo = await self.call("GET", "status", photo_id, query=self._visitor_view)
+        return parse(VisitorPhoto, photo)
+
     async def wait(self, photo_id: Id, *, timeout_s: float | None = 300) -> StatusDocument:
         """Return the status document once the photo is done, failed or deleted.
 
@@ -237,14 +244,18 @@ class Client:
         With the token of a share, return the photos that the share shows.
         """
         paging = _without_none(limit=limit, cursor=cursor, count=count or None)
-        view = {} if self._is_share else {"view": VISITOR}  # it would drop a guest's private photos
-        query = query_of({**terms, **paging, **view})
+        query = query_of({**terms, **paging, **self._visitor_view})
         return parse(VisitorPage, await self.call("GET", "photos", query=query))
 
     async def photos(self, **terms: Unpack[Terms]) -> AsyncIterator[PhotoSummary]:
         """Yield every photo that matches all *terms*. ``restorable=True`` lists the trash."""
         async for item in self._items("photos", terms):
             yield parse(PhotoSummary, item)
+
+    async def photos_as_visitor(self, **terms: Unpack[Terms]) -> AsyncIterator[VisitorPhoto]:
+        """Like ``photos``, but yield the items of ``search_as_visitor``."""
+        async for item in self._items("photos", {**terms, **self._visitor_view}):
+            yield parse(VisitorPhoto, item)
 
     async def similar(
         self, photo_id: Id, *, limit: int | None = None, public: bool | None = None
@@ -253,6 +264,14 @@ class Client:
         query = query_of(_without_none(limit=limit, public=public))
         page = await self.call("GET", "photos", photo_id, "similar", query=query)
         return parse(SummaryPage, page).items
+
+    async def similar_as_visitor(
+        self, photo_id: Id, *, limit: int | None = None, **terms: Unpack[Terms]
+    ) -> list[VisitorPhoto]:
+        """Like ``similar``, but return only the public photos that match all *terms*."""
+        query = query_of({**terms, **_without_none(limit=limit), **self._visitor_view})
+        page = await self.call("GET", "photos", photo_id, "similar", query=query)
+        return parse(VisitorPage, page).items
 
     async def labels(
         self,

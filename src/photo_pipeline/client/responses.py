@@ -161,6 +161,21 @@ def parse[M: TolerantModel](model: type[M], content: object) -> M:
     try:
         return model.model_validate(content)
     except ValidationError as error:
+        if _is_for_visitors(content) and model not in (VisitorPhoto, VisitorPage):
+            raise UnexpectedAnswerError(
+                "this key or token gets the view for visitors; "
+                "use the methods whose names end in _as_visitor"
+            ) from None
         first = error.errors(include_url=False)[0]
         location = ".".join(map(str, first["loc"]))
         raise UnexpectedAnswerError(f"{model.__name__}, {location}: {first['msg']}") from error
+
+
+def _is_for_visitors(content: object) -> bool:
+    match content:
+        case {"items": [first, *_]}:
+            return _is_for_visitors(first)
+        case {"id": _, "renditions": _, **others}:
+            return "status" not in others
+        case _:
+            return False

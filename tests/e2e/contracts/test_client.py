@@ -65,6 +65,7 @@ async def test_life_of_an_owner(new_client, url_with_search: str, tmp_path: Path
     similar = await until(lambda: client.similar(photo.id, limit=5))
     assert [each.id for each in similar] == [turned]
     assert await client.similar(photo.id, public=False) == []
+    assert [each.id for each in await client.similar_as_visitor(photo.id, owner="ada")] == [turned]
 
     await client.delete(turned, erase=True)
     job = await client.wait_for_job((await client.erase_owner("ada")).id)
