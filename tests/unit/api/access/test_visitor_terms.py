@@ -15,7 +15,7 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.services import recent
 from photo_pipeline.cli import commands
-from photo_pipeline.client import Client
+from photo_pipeline.client import Client, RefusedError, UnexpectedAnswerError
 from photo_pipeline.domain.photo import RESIZE, Photo, utc_now
 from photo_pipeline.domain.presets.preset import Preset
 from photo_pipeline.domain.rules.removal.trash import new_trash, photo_trashed
@@ -174,6 +174,37 @@ async def test_many_photos_get_estimated_topics(key: Caller, names, monkeypatch)
         (topic,) = (await client.labels(language="es", limit=1)).labels
 
     assert (topic.name, topic.text, topic.estimated) == ("cat", "gato", True)
+
+
+async def test_visitors_cannot_confirm_a_version(key: Caller, visitors, names) -> None:
+    version = (await key.json(f"/photos/{next(iter(names))}"))["preset_version"]
+    term = f"preset=web:{version}"
+    assert (await key.json(f"/photos?{term}"))["items"]
+
+    for kind, (caller, view) in visitors.items():
+        for path in ("/photos", "/days", "/labels"):
+            assert await caller.status(f"{path}?{view}&{term}") in (400, 403), kind
+
+
+@pytest.mark.parametrize("secret", [PLAIN_KEY, OPERATOR])
+async def test_client_reads_the_view_with_any_key(key: Caller, names, secret: str) -> None:
+    ids = {name: photo_id for photo_id, name in names.items()}
+
+    async with Client(key.url, secret) as client:
+        assert {names[photo.id] async for photo in client.photos_as_visitor()} == PUBLIC
+        assert (await client.status_as_visitor(ids["public"])).licence == LICENCE
+        with pytest.raises(RefusedError, match="no photo"):
+            await client.status_as_visitor(ids["private"])
+
+
+async def test_client_names_the_methods_for_a_visitors_key(key: Caller, names) -> None:
+    public_id = next(iter(names))
+
+    async with Client(key.url, PLAIN_KEY) as client:
+        calls = client.status(public_id), client.wait(public_id), client.search()
+        for call in (*calls, anext(client.photos())):
+            with pytest.raises(UnexpectedAnswerError, match="_as_visitor"):
+                await call
 
 
 async def test_visitors_get_the_time_of_publication(visitors, names) -> None:

@@ -416,6 +416,8 @@ def selection_of(query: PhotoTerms, services: Services) -> Selection:
     tag_groups = tuple(map(label_names().meant_by, query.label))
     versions = {preset.name: preset.version for preset in services.plans.presets}
     preset_names = [find_word(name, versions) or clean(name) for name in query.preset]
+    if query.for_visitors and any(":" in name for name in preset_names):
+        raise InvalidQueryError("preset: must be a name, without a version")  # they cannot read it
     # ``outdated`` compares with the current versions of the named presets, or of all presets.
     presets_to_compare = preset_names or list(versions)
     versions_to_compare = {name: versions[name] for name in presets_to_compare if name in versions}
