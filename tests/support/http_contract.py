@@ -1,7 +1,7 @@
 """Check every response in a test against the OpenAPI document."""
 
 import json
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass, field
 from fnmatch import fnmatch
 from functools import cache
@@ -24,7 +24,9 @@ from openapi_core.validation.response.validators import V31ResponseValidator
 from openapi_core.validation.schemas import oas31_schema_validators_factory
 
 from photo_pipeline.api.contract.openapi.document import openapi_document
+from photo_pipeline.api.contract.openapi.visitor_document import visitor_document
 from photo_pipeline.api.endpoints import all_endpoints
+from photo_pipeline.api.services.search.visitor_search import REFUSED_TERMS
 from photo_pipeline.runtime.http.middleware import REQUEST_ID
 
 PROBLEM_JSON = "application/problem+json"
@@ -72,15 +74,14 @@ class HttpContract:
 
     document: dict[str, Any]
     openapi: OpenAPI
+    with_keys: bool
     seen: set[tuple[str, int]] = field(default_factory=set)
     _valid: set[int] = field(default_factory=set)
     """Hashes of the responses that were valid, because tests that poll get the same many times."""
 
     def check(self, method: str, path: str, response: RecordedResponse) -> None:
         """Fail if the document does not describe the response; ignore undocumented paths."""
-        # The response to HEAD is that to GET without a body.
-        is_get = method == "HEAD" and not path.startswith("/tus/")
-        asked = RecordedRequest("get" if is_get else method.lower(), self._spelled(path))
+        asked = self._request(method, path)
         try:
             found = APICallPathFinder(self.openapi.spec).find(asked.method, asked.url)
             self._check(found.operation.read_value(), asked, response, bodiless=method == "HEAD")
@@ -92,6 +93,20 @@ class HttpContract:
         except OpenAPIError as error:
             causes = "\n".join(_causes(error))
             raise AssertionError(f"{method} {path} → {response.status_code}:\n{causes}") from None
+
+    def describes(self, method: str, path: str) -> bool:
+        """Return whether the document has this operation."""
+        asked = self._request(method, path)
+        try:
+            APICallPathFinder(self.openapi.spec).find(asked.method, asked.url)
+        except OperationNotFound, PathNotFound, ServerNotFound:
+            return False
+        return True
+
+    def _request(self, method: str, path: str) -> RecordedRequest:
+        # The response to HEAD is that to GET without a body.
+        is_get = method == "HEAD" and not path.startswith("/tus/")
+        return RecordedRequest("get" if is_get else method.lower(), self._spelled(path))
 
     def _spelled(self, path: str) -> str:
         """Return *path* with or without trailing slash, as in the document; both are equivalent."""
@@ -159,9 +174,12 @@ def _text(body: bytes, **_parameters: str) -> str:
 
 
 @cache
-def http_contract(*, with_keys: bool = False) -> HttpContract:
+def http_contract(*, with_keys: bool = False, for_visitors: bool = False) -> HttpContract:
     """Return the contract, which all tests of this process share."""
-    document = json.loads(openapi_document(all_endpoints(), with_keys=with_keys))
+    if for_visitors:
+        document = json.loads(visitor_document(all_endpoints(), REFUSED_TERMS, with_keys=with_keys))
+    else:
+        document = json.loads(openapi_document(all_endpoints(), with_keys=with_keys))
 
     class Validator(V31ResponseValidator):
         schema_validators_factory = _KeptValidators()
@@ -173,11 +191,21 @@ def http_contract(*, with_keys: bool = False) -> HttpContract:
         # Forbid undocumented fields, because document and API have the same version.
         additional_properties_default_policy="forbid",
     )
-    return HttpContract(document, OpenAPI.from_dict(document, config=config))
+    return HttpContract(document, OpenAPI.from_dict(document, config=config), with_keys)
 
 
-def checking(contract: HttpContract) -> aiohttp.TraceConfig:
-    """Return a configuration with which a client session checks each response."""
+def checking(contract: HttpContract, visitor_keys: Collection[str] = ()) -> aiohttp.TraceConfig:
+    """Return a configuration with which a client session checks each response.
+
+    With ``view=visitor``, or one of the *visitor_keys*, the document for that view applies.
+    """
+
+    def contract_for(method: str, path: str, response: aiohttp.ClientResponse) -> HttpContract:
+        key = response.request_info.headers.get("Authorization", "").removeprefix("Bearer ")
+        if key not in visitor_keys and response.url.query.get("view") != "visitor":
+            return contract
+        of_view = http_contract(with_keys=contract.with_keys, for_visitors=True)
+        return of_view if of_view.describes(method, path) else contract
 
     async def on_request_end(
         _: aiohttp.ClientSession, __: SimpleNamespace, params: aiohttp.TraceRequestEndParams
@@ -185,9 +213,10 @@ def checking(contract: HttpContract) -> aiohttp.TraceConfig:
         response = params.response
         upgraded = response.status == SWITCHING or response.content_type in ENDLESS
         body: Any = None if upgraded else await response.read()
-        contract.check(
+        path = urlsplit(str(response.url)).path
+        contract_for(params.method, path, response).check(
             params.method,
-            urlsplit(str(response.url)).path,
+            path,
             RecordedResponse(
                 response.status,
                 response.headers,

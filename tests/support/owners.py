@@ -16,9 +16,9 @@ OPERATOR = "photo_operator"
 KEYS = key_line("operator", set(Scope) - {Scope.EDIT}, OPERATOR)
 
 
-def http_session() -> aiohttp.ClientSession:
+def http_session(*visitor_keys: str) -> aiohttp.ClientSession:
     """Return a client that checks each response against the contract of an API with keys."""
-    checks = [checking(http_contract(with_keys=True))]
+    checks = [checking(http_contract(with_keys=True), visitor_keys)]
     return aiohttp.ClientSession(trace_configs=checks, cookie_jar=aiohttp.DummyCookieJar())
 
 

@@ -2,8 +2,6 @@
 
 import json
 
-import aiohttp
-
 from photo_pipeline.api.access.api_keys.key_limits import KeyLimits
 from photo_pipeline.api.access.api_keys.keys import key_line
 from photo_pipeline.api.access.caller import Scope
@@ -50,11 +48,10 @@ async def test_visitor_learns_nothing_internal(space: Space) -> None:
     space = configured(space, PHOTO_API_KEYS=f"{KEYS};{line}", **settings)
     with (space.storage.parent / "presets.toml").open("a") as presets:
         presets.write(PROOFS)
-    async with Fleet(space) as fleet, http_session() as http, aiohttp.ClientSession() as unchecked:
+    async with Fleet(space) as fleet, http_session(VISITOR) as http:
         service = await fleet.start_api("api,workers,search,reconcile")
         operator = Caller(http, service.url, OPERATOR)
-        # The schemas of the responses describe the full view.
-        visitor = Caller(unchecked, service.url, VISITOR)
+        visitor = Caller(http, service.url, VISITOR)
         photos = Library(operator, {})
         cat = (SAMPLES / "cat-small.jpg").read_bytes()
         for name, word in {"public": "", "other": "", **HIDDEN}.items():

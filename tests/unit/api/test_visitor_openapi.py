@@ -17,7 +17,7 @@ from photo_pipeline.api.access.caller import Scope
 from photo_pipeline.api.access.control import AccessControl
 from support.api import api_over
 from support.fakes.stores import FakeSessions
-from support.owners import Caller
+from support.owners import Caller, http_session
 from support.pipeline import World, make_photo
 
 pytestmark = [pytest.mark.mongodb, pytest.mark.slow]
@@ -123,6 +123,18 @@ async def test_responses_match_their_schemas(world: World, visitor: Caller, docu
             *([content["example"]] if "example" in content else ()),
         ):
             assert [fault.message for fault in validator.iter_errors(body)] == [], url
+
+
+async def test_client_of_the_tests_checks_the_view(world: World, visitor: Caller) -> None:
+    photo_id = await _publish(world)
+
+    async with http_session(KEY) as knows_key, http_session() as other:
+        for path in ("/photos", f"/photos/{photo_id}"):
+            await replace(visitor, http=knows_key).json(path)
+            await replace(visitor, http=other).json(f"{path}?view=visitor")
+            with pytest.raises(AssertionError, match="required property"):
+                await replace(visitor, http=other).json(path)
+        assert await replace(visitor, http=knows_key).status("/review") == 403
 
 
 def test_photo_has_only_fields_and_values_that_arrive(document: Any) -> None:

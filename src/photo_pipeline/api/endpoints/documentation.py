@@ -27,8 +27,7 @@ from photo_pipeline.api.http.static_files import (
     read_file,
 )
 from photo_pipeline.api.services import SERVICES
-from photo_pipeline.api.services.search.photo_query import PhotoTerms
-from photo_pipeline.api.services.search.visitor_search import VISITOR_TERMS, ViewQuery
+from photo_pipeline.api.services.search.visitor_search import REFUSED_TERMS, ViewQuery
 from photo_pipeline.runtime.http.path_prefix import PUBLIC_URL
 from photo_pipeline.runtime.http.validation import read_query
 
@@ -74,8 +73,7 @@ async def get_openapi(request: web.Request) -> web.StreamResponse:
     public_url = request.app[PUBLIC_URL]
     with_keys = request.app[ACCESS].enabled
     if read_query(request, ViewQuery).view:
-        refused_terms = frozenset(PhotoTerms.model_fields) - VISITOR_TERMS
-        describe = partial(visitor_document, all_endpoints(), refused_terms)
+        describe = partial(visitor_document, all_endpoints(), REFUSED_TERMS)
     else:
         describe = partial(openapi_document, all_endpoints())
     document = await asyncio.to_thread(describe, public_url, with_keys=with_keys)

@@ -18,8 +18,7 @@ from photo_pipeline.api.access.control import AccessControl
 from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.api.endpoints.photos import days
 from photo_pipeline.api.services import recent
-from photo_pipeline.api.services.search.photo_query import PhotoTerms
-from photo_pipeline.api.services.search.visitor_search import VISITOR_TERMS
+from photo_pipeline.api.services.search import visitor_search
 from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.views.visitor import VisitorPhoto, visitor_photo
 from photo_pipeline.runtime.urls.public_url import UNKNOWN
@@ -100,7 +99,7 @@ async def test_every_other_route_refuses_the_key_and_the_term(visitor: Caller, i
 
 
 def test_every_term_and_field_is_decided() -> None:
-    assert PhotoTerms.model_fields.keys() - VISITOR_TERMS == REFUSED_TERMS
+    assert visitor_search.REFUSED_TERMS == REFUSED_TERMS
     assert " ".join(VisitorPhoto.model_fields) == (
         "id filename owner width height renditions srcset srcset_auto picture_version placeholder "
         "alt_text title headline caption keywords creator copyright credit licence usage_terms "

@@ -15,10 +15,12 @@ from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import InvalidQueryError, UnknownPhotoError
 from photo_pipeline.runtime.http.validation import OneOf, parse_query
 
-VISITOR_TERMS: Final = frozenset(
-    name for name in PhotoTerms.model_fields if Audience.VISITORS in TERMS[term_name(name)].audience
+REFUSED_TERMS: Final = frozenset(
+    name
+    for name in PhotoTerms.model_fields
+    if Audience.VISITORS not in TERMS[term_name(name)].audience
 )
-"""The fields of ``PhotoTerms`` that a key for visitors may send."""
+"""The fields of ``PhotoTerms`` that a key for visitors may not send."""
 
 
 class ViewQuery(BaseModel):
