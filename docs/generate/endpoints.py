@@ -9,11 +9,35 @@ from docs.generate.markdown import anchor, code, prose, table
 from docs.generate.schemas import field_table, objects_in, openapi, resolved, type_of
 
 from photo_pipeline.api.contract.schemas import Json
+from photo_pipeline.api.endpoints import all_endpoints
 from photo_pipeline.runtime.http.middleware import REQUEST_ID
 
 _SEARCH = "GET /photos"
 _MIN_SHARED_TERMS = 10  # an endpoint with so many of its parameters refers to _SEARCH for them
 _EVERYWHERE = ("not_authenticated", "missing_scope", "store_unavailable", "internal")
+
+# The modules and packages of `api.endpoints` in each section; the first match counts. The OpenAPI
+# tags are too coarse for a page, and generated clients name their classes after them.
+_SECTIONS = {
+    "Uploads": ("uploads", "presets"),
+    "Status and lists": (
+        "photos.status",
+        "photos.listing",
+        "photos.days",
+        "photos.batches",
+        "photos.labels",
+        "photos.duplicates",
+        "photos.similar",
+    ),
+    "Status streams": ("streams",),
+    "Changes of a photo": ("photos",),
+    "Pictures and downloads": ("pictures",),
+    "Owners and access": ("owners", "tokens", "shares", "session"),
+    "Moderation": ("moderation", "blocklist"),
+    "Jobs": ("jobs",),
+    "Dead letters": ("dead_letters",),
+    "Monitoring": ("monitoring",),
+}
 
 
 def blocks() -> Iterator[str]:
@@ -30,24 +54,44 @@ def blocks() -> Iterator[str]:
         "docs/reference/http-api.md. Scopes apply only if the service has API keys. Besides the "
         f"[errors](errors.md) that it lists, an endpoint may return {code(*_EVERYWHERE)}."
     )
-    yield table(
-        ("Endpoint", "Purpose"),
-        [(f"[{code(call)}](#{anchor(call)})", each["summary"]) for call, each in calls.items()],
-    )
+    sections = _calls_by_section()
+    for title, section_calls in sections.items():
+        rows = [(_link(call), calls[call]["summary"]) for call in section_calls]
+        yield table((f"[{title}](#{anchor(title)})", "Purpose"), rows)
     responses = {}
-    for tag in openapi()["tags"]:
-        yield f"## {tag['name'].capitalize()}"
-        for call, operation in calls.items():
-            if tag["name"] in operation["tags"]:
-                yield f"### {call}"
-                yield prose(operation["description"])
-                yield from _parameters(operation, {} if call == _SEARCH else calls[_SEARCH])
-                yield from _body(operation)
-                yield from _responses(operation)
-                responses[call] = [_successes(operation), _body_fields(operation)]
+    for title, section_calls in sections.items():
+        yield f"## {title}"
+        for call in section_calls:
+            operation = calls[call]
+            yield f"### {call}"
+            yield prose(operation["description"])
+            yield from _parameters(operation, {} if call == _SEARCH else calls[_SEARCH])
+            yield from _body(operation)
+            yield from _responses(operation)
+            responses[call] = [_successes(operation), _body_fields(operation)]
     yield "## Objects"
     for name in sorted(set(objects_in(responses)) - set(status_document.links())):
         yield from status_document.object_section(name)
+
+
+def _calls_by_section() -> dict[str, list[str]]:
+    sections: dict[str, list[str]] = {title: [] for title in _SECTIONS}
+    for endpoint in all_endpoints():
+        if endpoint.tag:
+            sections[_section_of(endpoint.handler.__module__)].append(endpoint.call)
+    return sections
+
+
+def _section_of(module: str) -> str:
+    name = module.removeprefix("photo_pipeline.api.endpoints.")
+    for title, prefixes in _SECTIONS.items():
+        if name.startswith(prefixes):
+            return title
+    raise LookupError(f"add {name} to a section in docs/generate/endpoints.py")
+
+
+def _link(call: str) -> str:
+    return f"[{code(call)}](#{anchor(call)})"
 
 
 def _type(schema: Json) -> str:
@@ -65,7 +109,7 @@ def _parameters(operation: Json, search: Json) -> Iterator[str]:
     )
     if shared:
         names = code(*(each["name"] for each in shared))
-        yield prose(f"It takes these parameters of [`{_SEARCH}`](#{anchor(_SEARCH)}): {names}.")
+        yield prose(f"It takes these parameters of {_link(_SEARCH)}: {names}.")
 
 
 def _parameter(parameter: Json) -> tuple[str, ...]:
