@@ -1,5 +1,6 @@
 """Events and stream frames, from their models and from a recorded run."""
 
+import json
 from collections.abc import Iterator
 
 from docs.generate.markdown import code, json_block, prose, table
@@ -11,6 +12,7 @@ from photo_pipeline.api.contract.parts import EXAMPLES
 from photo_pipeline.domain.messages.bodies import OutcomeEvent
 from photo_pipeline.domain.values.status import EventType
 from photo_pipeline.pipeline.subscribers import ALL_EVENTS
+from photo_pipeline.runtime.urls.signed_urls import without_signatures
 
 
 def blocks() -> Iterator[str]:
@@ -58,6 +60,8 @@ def _fields(name: str) -> str:
 
 
 def _outcome() -> dict[str, object]:
-    last, photo = EXAMPLES["streamStatus"][-1], EXAMPLES["getStatus 200"]
+    last = EXAMPLES["streamStatus"][-1]
+    # The recorded API has no keys, so it signs the URLs of reserved renditions. No event does.
+    photo = json.loads(without_signatures(json.dumps(EXAMPLES["getStatus 200"])))
     event = OutcomeEvent(event_id=f"{photo['id']}:{last['revision']}", photo=photo, **last)
     return event.model_dump(mode="json")
