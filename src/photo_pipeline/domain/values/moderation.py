@@ -48,7 +48,7 @@ WAITING: Final = (Verdict.REVIEW, Verdict.BLOCKED)  # Verdicts that put a photo 
 BY_A_PERSON: Final = (Verdict.APPROVED, Verdict.REJECTED)
 
 FLAGGED: Final = "flagged for review by detection"
-ANIMATION: Final = "detection checked only the first frame of the animation"
+ANIMATION: Final = "a rendition is animated, and detection checks only a few frames"
 _DOUBTFUL: Final = f"{FLAGGED}: the NSFW score reaches detect.review"
 _EVERY_PHOTO: Final = "the preset holds every photo for review"
 _NOT_RUN: Final = "detection did not run: "

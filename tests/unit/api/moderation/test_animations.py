@@ -14,7 +14,7 @@ pytestmark = [pytest.mark.mongodb, pytest.mark.slow_variants]
 FIRST, SECOND = (Image.new("RGB", (200, 100), colour) for colour in ("navy", "teal"))
 GIF = save(FIRST, "GIF", save_all=True, append_images=[SECOND])
 MOTION = {"name": "motion", "width": 50, "format": "webp", "animation": "all"}
-REASON = "detection checked only the first frame of the animation"
+REASON = "a rendition is animated, and detection checks only a few frames"
 
 
 def moving(gate: str = "hold") -> dict[str, Any]:
