@@ -17,7 +17,7 @@ patches:
       apiVersion: networking.k8s.io/v1
       kind: Ingress
       metadata: {name: every-ingress}
-  # A backup would supersede those of the live site, if this restore is only a trial.
+  # A backup would supersede those of the live site, if this restore is only a rehearsal.
   - target: {kind: CronJob, name: photo-backup}
     patch: |
       - {op: replace, path: /spec/suspend, value: true}

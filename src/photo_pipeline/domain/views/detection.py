@@ -41,7 +41,7 @@ class DetectedName(_Result, frozen=True):
     point: RulePoint | None = Field(
         default=None,
         description="Where a rule matches, if `detect.rule_detail` is `parts` or `tiles`. Missing "
-        "if only a tag or another view meets the rule.",
+        "if only a tag or another appearance of the file meets the rule.",
     )
 
 
@@ -88,7 +88,8 @@ class DetectedText(_Result, frozen=True):
         default_factory=list, description="The names of the flags that this line raises."
     )
     view: str | None = Field(
-        default=None, description="The view that `box` refers to. Missing for the ordinary picture."
+        default=None,
+        description="The appearance that `box` refers to. Missing for the ordinary picture.",
     )
 
 
@@ -98,28 +99,30 @@ class FlaggedLine(_Result, frozen=True):
     box: Box
     flags: list[str] = Field(description="The names of the flags that this line raises.")
     view: str | None = Field(
-        default=None, description="The view that `box` refers to. Missing for the ordinary picture."
+        default=None,
+        description="The appearance that `box` refers to. Missing for the ordinary picture.",
     )
 
 
 class UnsafeScore(_Result, frozen=True):
-    """How likely the photo is pornographic, in its worst view."""
+    """How likely the photo is pornographic, in its worst appearance."""
 
     score: Score
     band: Literal["ok", "review", "block"] = Field(
         description="The range that the score is in, according to the preset's thresholds."
     )
     view: str | None = Field(
-        default=None, description="The view with that score. Missing for the ordinary picture."
+        default=None,
+        description="The appearance with that score. Missing for the ordinary picture.",
     )
 
 
 class DetectedView(_Result, frozen=True):
-    """Another picture that the file can show, such as a frame of an animation."""
+    """Another appearance of the file, such as a later frame or its look on an HDR screen."""
 
-    name: str = Field(description="Which view this is.")
-    dct_hash: str = Field(description="The view's perceptual hash.")
-    unsafe: Score | None = Field(default=None, description="The view's unsafe score, from 0 to 1.")
+    name: str = Field(description="Which appearance this is.")
+    dct_hash: str = Field(description="Its perceptual hash.")
+    unsafe: Score | None = Field(default=None, description="Its unsafe score, from 0 to 1.")
 
 
 class DominantColour(_Result, frozen=True):
@@ -205,7 +208,7 @@ class Detection(_Result, frozen=True):
     )
     unsafe: UnsafeScore | None = Field(default=None, description="The score for unsafe content.")
     views: list[DetectedView] = Field(
-        default_factory=list, description="The other views that were checked."
+        default_factory=list, description="The other appearances of the file that were checked."
     )
     unchecked: list[str] = Field(
         default_factory=list, description="The parts of the file that could not be rendered."
