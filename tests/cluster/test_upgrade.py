@@ -43,7 +43,8 @@ async def test_upgrade_and_removal_lose_nothing(tmp_path: Path) -> None:
             return {each["metadata"]["uid"] for each in cluster.get("pvc,secrets")}
 
         before = data()
-        *_, protect = blocks("sh", section(page("operations/upgrade"), "Steps for older releases"))
+        steps = section(page("operations/upgrade-older"), "Protect a cluster's volumes")
+        (protect,) = blocks("sh", steps)
         cluster.run(cluster.localize(protect))
         cluster.check_out()
         cluster.run(cluster.commands("Upgrade", 1).replace("my-photos", TRIAL))

@@ -25,9 +25,9 @@ VERSION_0_3 = "4f10142"
 VERSION_0_4 = "91d38d4"
 VERSION_0_5 = "a18915e"
 VERSION_0_10 = "50d6067"
-KEEP_SETTINGS, APPLY_FOLDER, PROTECT = blocks(
-    "sh", section(page("operations/upgrade"), "Steps for older releases")
-)
+OLDER_STEPS = page("operations/upgrade-older")
+KEEP_SETTINGS, APPLY_FOLDER = blocks("sh", section(OLDER_STEPS, "Adopt a folder"))
+(PROTECT,) = blocks("sh", section(OLDER_STEPS, "Protect a cluster's volumes"))
 DATA = {"Namespace", "photos", "archive"}
 COPIES = ("namespace.yaml", "volumes.yaml")
 PRUNE = "deploy/prune my-photos"

@@ -360,7 +360,7 @@ async def test_recover_reads_the_records_of_uploads_and_bans(
             assert new[field] == old[field], field
 
 
-FORGET_CLAIMS, RETURN_PRESETS = manual.blocks("js", manual.page("operations/upgrade"))
+FORGET_CLAIMS, RETURN_PRESETS = manual.blocks("js", manual.page("operations/upgrade-older"))
 """The manual's scripts for a site that has once rolled back to 0.6.0, and to 0.5.0."""
 
 
