@@ -1,4 +1,4 @@
-"""Print the rows of docs/internals/detection-quality.md.
+"""Measure rules, text and the blocklist for docs/internals/detection-quality.md.
 
     python tests/bench/detection_quality.py PHOTOS [--parts rules text blocklist]
 

@@ -1,4 +1,4 @@
-"""The rows of the manual's table of detection quality."""
+"""The rows of the table that ``detection_quality.py`` prints."""
 
 from collections.abc import Iterable
 from typing import NamedTuple
