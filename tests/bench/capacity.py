@@ -1,9 +1,8 @@
 """Compute the table of docs/operations/capacity.md from its inputs.
 
-That page has the assumptions and the sizes, and docs/internals/performance.md has the times.
-Without arguments, this copies the measurements from results.json into both pages, computes the
-table again, and adjusts the queue lengths of the autoscaler. With ``--uploads``, it only prints a
-plan.
+That page has the assumptions and the sizes, and results.json has the times. Without arguments,
+this computes the page's rows again, and adjusts the queue lengths of the autoscaler. With
+``--uploads``, it only prints a plan.
 """
 
 import argparse
@@ -16,7 +15,6 @@ from typing import Any, Final
 
 ROOT: Final = Path(__file__).parents[2]
 PAGE: Final = ROOT / "docs" / "operations" / "capacity.md"
-TIMES_PAGE: Final = ROOT / "docs" / "internals" / "performance.md"
 RESULTS: Final = ROOT / "tests" / "bench" / "results.json"
 AUTOSCALING: Final = ROOT / "deploy" / "components" / "autoscaling" / "stages.yaml"
 
@@ -27,6 +25,9 @@ HDR_SHARE: Final = 0.5
 """The share of photos with a gain map, in the plan and in the benchmark of the models."""
 MINIMUM: Final = {"resize": 3, "watermark": 2, "detect": 2, "api": 2}
 """The replicas of ``deploy/base``, with which the loss of a node goes unnoticed."""
+MAXIMUM: Final = {"resize": 50, "watermark": 10, "detect": 80, "api": 40}
+"""The processes at the replica limits of the overlay ``production``."""
+UPLOADS_STEP: Final = 100_000  # what those limits suffice for is rounded down to this
 OTHERS: Final = 7  # 2 notify, 2 archive, 1 monitor and 2 reconcile
 MEMORY_MIB: Final = {"resize": 151, "watermark": 159, "detect": 466, "api": 87, "others": 65}
 """The PSS of a process and its child after the sample photos; 154 MiB of detect are its model."""
@@ -37,6 +38,7 @@ S3_REQUESTS: Final = {
     "`detect` per photo": 1,
 }
 """The requests in series, during which a slot is idle."""
+ARCHIVE_MS: Final = 50  # the CPU time for a photo, from archive.py
 ARCHIVE_REQUESTS: Final = 13  # in series, for a photo
 ARCHIVE_SLOTS: Final = 8
 MIN_ARCHIVES: Final = 2
@@ -45,28 +47,23 @@ TARGET_WAIT_S: Final = 10.0
 WITH_VNNI: Final = "with VNNI"
 WITHOUT_VNNI: Final = "without VNNI"
 DETECT_FACTORS: Final = {WITH_VNNI: 1, WITHOUT_VNNI: 2}
-"""The relative CPU time of ``detect`` on each kind of processor; TIMES_PAGE has the method."""
+"""The relative CPU time of ``detect`` on each kind of processor. It was measured with
+Open-NSFW, by hiding VNNI and AVX-512 on an AMD EPYC."""
 API_LIMITS: Final = {"Compose with separate stages": (512, 1), "Kubernetes manifests": (1024, 2)}
 """The memory limit of ``api`` in MiB, and the processes that share it."""
-LISTENERS_SHARE: Final = 0.8  # of that limit; uploads, pictures and sockets need the rest
+STREAMS_SHARE: Final = 0.8  # of that limit; uploads, pictures and sockets need the rest
 
 Figures = dict[str, float]
-Pages = dict[Path, str]
+Results = Mapping[str, Any]
 
 
-def read_pages() -> Pages:
-    """Return the text of the pages that have the plan and its inputs."""
-    return {path: path.read_text(encoding="utf-8") for path in (TIMES_PAGE, PAGE)}
+def inputs(page: str, results: Results) -> Figures:
+    """Return the measured times, and the rows of the *page*'s tables with a single value."""
+    rows = re.findall(r"^\| ([^|]+) \| ([\d.,]+)[^|]* \|$", page, flags=re.MULTILINE)
+    return {name: float(value.replace(",", "")) for name, value in rows} | times_ms(results)
 
 
-def inputs(pages: Pages) -> Figures:
-    """Return the rows of the tables with a single value."""
-    text = "".join(pages.values())
-    rows = re.findall(r"^\| ([^|]+) \| ([\d.,]+)[^|]* \|$", text, flags=re.MULTILINE)
-    return {name: float(value.replace(",", "")) for name, value in rows}
-
-
-def processor_kind(part: Mapping[str, Any]) -> str:
+def processor_kind(part: Results) -> str:
     """Return the kind of processor that measured the results *part*."""
     return WITH_VNNI if part["conditions"]["vnni"] else WITHOUT_VNNI
 
@@ -81,63 +78,67 @@ def mixed_ms(stages: Figures, name: str) -> float:
     return (1 - HDR_SHARE) * stages[name] + HDR_SHARE * stages[f"{name}, HDR"]
 
 
-def measured(results: Mapping[str, Any]) -> dict[str, str]:
-    """Return the cells of the inputs that follow from ``make bench``."""
-    stages, way = results["stages"]["M"]["cpu_ms"], "ours, separate, tags"
-    messages = results["messages"]["ways"]["ours, separate"]["cpu_ms"] / len(STAGES)
-    photo, view = results["models"]["ways"][way], results["delivery"]["cases"]["library"]["ours"]
-    own_kind = processor_kind(results["stages"])
-    detect = mixed_ms(stages, "detect: and its models") / DETECT_FACTORS[own_kind]
-    size = results["first-view"]["ours"]["sizes"]["cpu_ms"]["ours, watermarked"]
-    page = results["feed"]["cases"]["new"]["published"]
+def times_ms(results: Results) -> Figures:
+    """Return the time of each kind of work; a stage's includes its share of the overhead."""
+    stages = results["stages"]["cpu_ms"]
+    overhead = results["messages"]["ways"]["ours, separate"]["cpu_ms"] / len(STAGES)
+    way = "ours, separate, tags"
+    photo = results["models"]["ways"][way]
+    view = results["delivery"]["servers"]["ours, any photo"]
+    page = results["feed"]["cases"]["new"]["ours"]
     times = {
-        "`resize` per photo": round(mixed_ms(stages, "resize") + messages),
-        "`watermark` per photo": round(mixed_ms(stages, "watermark") + messages),
-        "`resize` per size": round(size),
-        "`api` per photo": round(results["models"]["latency"][way]["upload_p50_ms"]),
-        "`api` per picture request": round(view["server_ms"], 2),
-        "MongoDB per picture request": round(view["database_ms"], 2),
-        "`api` per list": round(page["server_ms"]),
-        "MongoDB per list": round(page["database_ms"]),
+        "`resize` per photo": mixed_ms(stages, "resize") + overhead,
+        "`resize` per size": results["first-view"]["ours"]["sizes"]["cpu_ms"]["ours, watermarked"],
+        "`watermark` per photo": mixed_ms(stages, "watermark") + overhead,
+        "`archive` per photo": ARCHIVE_MS,
+        "`api` per photo": results["models"]["latency"][way]["upload_ms"],
+        "`api` per picture request": view["server_ms"],
+        "`api` per list": page["server_ms"],
+        "Hints in each `api` per photo": results["streams"]["hints_per_photo_ms"],
+        "RabbitMQ per photo": photo["broker_ms"] + photo["upload_broker_ms"],
+        "MongoDB per photo": photo["database_ms"] + photo["upload_database_ms"],
+        "MongoDB per picture request": view["database_ms"],
+        "MongoDB per list": page["database_ms"],
     }
-    cells = {name: f"{ms:g} ms" for name, ms in times.items()}
-    cells |= _listener_cells(results["listeners"]["ours"])
-    cells["RabbitMQ per photo"] = _server_cell(photo, "broker_ms")
-    cells["MongoDB per photo"] = _server_cell(photo, "database_ms")
+    own_factor = DETECT_FACTORS[processor_kind(results["stages"])]
+    detect = mixed_ms(stages, "detect: and its models") / own_factor
     for kind, factor in DETECT_FACTORS.items():
-        note = "" if kind == own_kind else ", estimated"
-        cells[f"`detect` per photo, {kind}"] = f"{detect * factor + messages:.0f} ms{note}"
-    return cells | {"HDR photos": f"{HDR_SHARE:.0%}"}
+        times[f"`detect` per photo, {kind}"] = detect * factor + overhead
+    return times
 
 
-def _listener_cells(ours: Mapping[str, Any]) -> dict[str, str]:
-    """Return the cost of hints, the rate that they allow, and the listeners that fit in memory."""
-    hints = ours["hints_per_photo"]
-    followed_rate = round(1000 / hints["followed_ms"], -1)
-    unfollowed_rate = round(1000 / hints["unfollowed_ms"], -1)
+def stream_memory_mb(restart: Figures) -> float:
+    """Return the memory for 1,000 stream clients, which is highest while they all resume."""
+    return restart["peak_growth_mb"] / restart["clients"] * 1000
+
+
+def _limit_cells(given: Figures, restart: Figures) -> dict[str, str]:
+    """Return the uploads that hints and replicas allow, and the clients that fit in memory."""
+    rate = round(1000 / given["Hints in each `api` per photo"], -2)
     cells = {
-        "Hints in each `api` per photo": f"{hints['followed_ms']:.1f} ms",
         "status hints, which then take all the time of every `api` process": (
-            f"{followed_rate:,.0f} photos a second, or {unfollowed_rate:,.0f} if no key follows "
-            "`/ws` | [Fused stages](running.md#fused-stages) send fewer hints."
+            f"about {rate:,.0f} photos a second | "
+            "[Fused stages](running.md#fused-stages) send fewer hints."
+        ),
+        "the [replica limits](kubernetes.md#scaling), with local files and without VNNI": (
+            f"{most_uploads(on_processor(given, WITHOUT_VNNI)):,} uploads a day"
         ),
     }
-    memory = ours["memory_mb"]
-    restart_mb = ours["restart"]["peak_growth_mb"] / ours["restart"]["listeners"] * 1000
-    thousand_mb = max(restart_mb, *(memory[kind] for kind in ours["idle"]))
-    cells["An `api` process without listeners"] = f"{memory['at_rest']} MB"
-    cells["1,000 listeners, also while they all reconnect"] = f"{thousand_mb:.0f} MB"
     for name, (limit_mib, processes) in API_LIMITS.items():
-        free_mb = LISTENERS_SHARE * limit_mib * 2**20 / 1e6 - processes * memory["at_rest"]
-        listeners = int(free_mb / thousand_mb * 2) * 500  # rounded down
-        cells[name] = f"{limit_mib:,} MiB | {processes} | {listeners:,}"
+        free_mb = STREAMS_SHARE * limit_mib * 2**20 / 1e6 - processes * restart["idle_mb"]
+        clients = int(free_mb / stream_memory_mb(restart) * 2) * 500  # rounded down
+        cells[name] = f"{limit_mib:,} MiB | {processes} | {clients:,}"
     return cells
 
 
-def _server_cell(photo: Figures, figure: str) -> str:
-    """Return a server's time for the upload and the processing of a photo."""
-    upload_ms = photo[f"upload_{figure}"]
-    return f"{photo[figure] + upload_ms:.0f} ms"
+def most_uploads(given: Figures) -> int:
+    """Return the uploads a day that the processes in MAXIMUM suffice for."""
+    uploads = 0
+    while True:
+        column = needs(given, uploads + UPLOADS_STEP)
+        if any(column[f"`{role}` processes"] > most for role, most in MAXIMUM.items()):
+            return uploads
+        uploads += UPLOADS_STEP
 
 
 def needs(given: Figures, uploads_per_day: float) -> Figures:
@@ -203,20 +204,18 @@ def plan(given: Figures, uploads_per_day: float) -> dict[str, str]:
     return {name: " / ".join(dict.fromkeys(shown(k[name]) for k in kinds)) for name in kinds[0]}
 
 
-def updated(pages: Pages, times: Mapping[str, str]) -> Pages:
-    """Return *pages* with these *times*, and with the table that follows from them."""
-    for name, cell in times.items():
-        pages = _with_row(pages, name, cell)
-    columns = [plan(inputs(pages), uploads) for uploads in COLUMNS]
-    for name in columns[0]:
-        pages = _with_row(pages, name, " | ".join(column[name] for column in columns))
-    return pages
-
-
-def _with_row(pages: Pages, name: str, cells: str) -> Pages:
-    row = re.compile(rf"^\| {re.escape(name)} \|.*$", flags=re.MULTILINE)
-    assert len(row.findall("".join(pages.values()))) == 1, name
-    return {path: row.sub(f"| {name} | {cells} |", text) for path, text in pages.items()}
+def updated(page: str, results: Results) -> str:
+    """Return the text of the *page* with the rows that follow from the *results*."""
+    given = inputs(page, results)
+    columns = [plan(given, uploads) for uploads in COLUMNS]
+    rows = {name: " | ".join(column[name] for column in columns) for name in columns[0]}
+    rows |= _limit_cells(given, results["streams"]["restart"])
+    rows["HDR photos"] = f"{HDR_SHARE:.0%}"
+    for name, cells in rows.items():
+        row = re.compile(rf"^\| {re.escape(name)} \|.*$", flags=re.MULTILINE)
+        page, count = row.subn(f"| {name} | {cells} |", page)
+        assert count == 1, name
+    return page
 
 
 def with_queue_lengths(manifest: str, given: Figures) -> str:
@@ -232,7 +231,7 @@ def with_queue_lengths(manifest: str, given: Figures) -> str:
 
 
 def main() -> None:
-    """Update the pages, or print a plan."""
+    """Update the page, or print a plan."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--uploads", type=float, help="photos a day")
     parser.add_argument(
@@ -242,18 +241,17 @@ def main() -> None:
     parser.add_argument("--hit-rate", type=float, help="the percentage that caches serve")
     parser.add_argument("--sizes", type=float, help="on-demand sizes that are made of each photo")
     arguments = parser.parse_args()
-    pages = read_pages()
+    page = PAGE.read_text(encoding="utf-8")
+    results = json.loads(RESULTS.read_bytes())
+    given = inputs(page, results)
     if not arguments.uploads:
         options = (arguments.views, arguments.lists, arguments.hit_rate, arguments.sizes)
         if any(each is not None for each in options):
             parser.error("a plan needs --uploads")
-        pages = updated(pages, measured(json.loads(RESULTS.read_bytes())))
-        for path, text in pages.items():
-            path.write_text(text, encoding="utf-8")
-        manifest = with_queue_lengths(AUTOSCALING.read_text(encoding="utf-8"), inputs(pages))
+        PAGE.write_text(updated(page, results), encoding="utf-8")
+        manifest = with_queue_lengths(AUTOSCALING.read_text(encoding="utf-8"), given)
         AUTOSCALING.write_text(manifest, encoding="utf-8")
         return
-    given = inputs(pages)
     if arguments.views is not None:
         given["Picture requests per upload"] = arguments.views / arguments.uploads
     if arguments.lists is not None:

@@ -1,18 +1,16 @@
-"""Compare the CPU time and the bytes of a new on-demand size with libvips and thumbor.
+"""Compare the CPU time and the bytes of a new on-demand size with thumbor.
 
-The rivals make an AVIF of the same dimensions from the original, with libaom at speed 8. Each gets
-the quality at which its SSIMULACRA2 score equals ours. All scores have the same reference: the
-original, scaled by Pillow. The rivals draw no watermark, so our compared sizes have none either.
+thumbor makes an AVIF of the same dimensions from the original, with libaom at speed 8. It gets the
+quality at which its SSIMULACRA2 score equals ours. Both scores have the same reference: the
+original, scaled by Pillow. thumbor draws no watermark, so our compared sizes have none either.
 """
 
 import asyncio
 import io
-import os
 import statistics
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -20,18 +18,18 @@ import aiohttp
 from PIL import Image, ImageCms, ImageOps
 from ssimulacra2 import compute_ssimulacra2
 
-from bench import rivals
 from bench.ours import BROWSER, fetch, processed
 from bench.peers.picture_servers import resizing_thumbor
 from bench.processes import Role, cpu_ms, family_cpu_ms
 from bench.rate_curve import Match, match_score
+from bench.report import ratio_in_rounds
 
 UNWATERMARKED: Final = "unwatermarked"
 PRESETS: Final = {"ours": UNWATERMARKED, "ours, watermarked": "default"}
-ROUNDS: Final = 3
+ROUNDS: Final = 5
 MAX_QUALITY: Final = 80
-"""A rival that needs more is held back by its scaling, not by its encoder. Its bytes would flatter
-us, so they do not count."""
+"""If thumbor needs more, it is held back by its scaling, not by its encoder. Its bytes would
+flatter us, so they do not count."""
 SCORERS: Final = 2  # a score takes a core for a second per megapixel or more
 
 Dimensions = tuple[int, int]
@@ -41,13 +39,13 @@ Encoder = Callable[[Path, Dimensions, int], Awaitable[bytes]]
 
 @dataclass(frozen=True, slots=True)
 class ScoredSize:
-    """Our size of a photo, and the rivals' qualities and bytes at the same score."""
+    """Our size of a photo, and thumbor's quality and bytes at the same score."""
 
     photo: Path
     dimensions: Dimensions
     bytes: int
     score: float
-    matches: Mapping[str, Match]
+    thumbor: Match
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -60,29 +58,24 @@ class Comparison:
     photos: Sequence[Path]
 
     async def run(self, widths: Sequence[int], rounds: int, folder: Path) -> dict[str, Any]:
-        """Return the mean CPU times, and our ratios to each rival, of the sizes in *widths*."""
+        """Return the mean CPU times, and our ratios to thumbor, of the sizes in *widths*."""
         async with resizing_thumbor(self.photos, folder, self.http) as (thumbor_pid, thumbor):
-            encoders = {"libvips": _vips, "thumbor": thumbor}
-            clocks = {
-                "libvips": partial(cpu_ms, [os.getpid()]),
-                "thumbor": partial(cpu_ms, [thumbor_pid]),
-            }
-            sizes = await self._scored(widths, encoders)  # this also warms all of them up
+            sizes = await self._scored(widths, thumbor)  # this also warms both up
             times = defaultdict(list)
             for _ in range(rounds):
                 for name, preset in PRESETS.items():
                     times[name].append(await self._our_turn(sizes, preset))
-                for name, encode in encoders.items():
-                    before = clocks[name]()
-                    for size in sizes:
-                        await encode(size.photo, size.dimensions, size.matches[name].quality)
-                    times[name].append((clocks[name]() - before) / len(sizes))
+                before = cpu_ms([thumbor_pid])
+                for size in sizes:
+                    await thumbor(size.photo, size.dimensions, size.thumbor.quality)
+                times["thumbor"].append((cpu_ms([thumbor_pid]) - before) / len(sizes))
         return {
             "photos": len({size.photo for size in sizes}),
             "widths": widths,
             "score": round(statistics.mean(size.score for size in sizes), 1),
             "cpu_ms": {name: round(statistics.median(each), 1) for name, each in times.items()},
-            "ours_to": {name: _ratios(name, times, sizes) for name in encoders},
+            "times_the_cpu": ratio_in_rounds(times["ours"], times["thumbor"]),
+            "times_the_bytes": _bytes_ratio(sizes),
         }
 
     async def _upload(self, preset: str) -> dict[Path, Mapping[str, Any]]:
@@ -93,9 +86,7 @@ class Comparison:
         url = f"{self.api.url}/photos/{document['id']}/w{width}"
         return await fetch(url, self.http, BROWSER["Accept"])
 
-    async def _scored(
-        self, widths: Sequence[int], encoders: Mapping[str, Encoder]
-    ) -> list[ScoredSize]:
+    async def _scored(self, widths: Sequence[int], thumbor: Encoder) -> list[ScoredSize]:
         """Score our size of each photo in each width that is smaller than the photo."""
         pictures = [
             (photo, await self._fetch(document, width))
@@ -109,7 +100,7 @@ class Comparison:
 
         async def in_turn(photo: Path, picture: bytes) -> ScoredSize:
             async with scorers:
-                return await _score_size(photo, picture, encoders)
+                return await _score_size(photo, picture, thumbor)
 
         return await asyncio.gather(*(in_turn(*each) for each in pictures))
 
@@ -122,33 +113,25 @@ class Comparison:
         return (family_cpu_ms(self.roots) - before) / len(sizes)
 
 
-async def _vips(photo: Path, dimensions: Dimensions, quality: int) -> bytes:
-    return await asyncio.to_thread(rivals.vips_avif, photo, dimensions, quality)
-
-
-async def _score_size(photo: Path, picture: bytes, encoders: Mapping[str, Encoder]) -> ScoredSize:
+async def _score_size(photo: Path, picture: bytes, thumbor: Encoder) -> ScoredSize:
     ours = Image.open(io.BytesIO(picture))
     reference = await asyncio.to_thread(_pixels, photo.read_bytes(), ours.size)
 
     def score(data: bytes) -> float:
         return float(compute_ssimulacra2(io.BytesIO(reference), io.BytesIO(_pixels(data))))
 
-    async def probe(encode: Encoder, quality: int) -> tuple[int, float]:
-        data = await encode(photo, ours.size, quality)
+    async def probe(quality: int) -> tuple[int, float]:
+        data = await thumbor(photo, ours.size, quality)
         return len(data), await asyncio.to_thread(score, data)
 
     target = await asyncio.to_thread(score, picture)
-    matches = {
-        name: await match_score(partial(probe, encode), target) for name, encode in encoders.items()
-    }
+    match = await match_score(probe, target)
     print(
         f"{photo.name:30.30} w{ours.width:<5}{ours.format:5}{len(picture):7} bytes, score "
-        f"{target:.1f}",
-        *(f"{n} at {m.quality}: ours x {len(picture) / m.bytes:.2f}" for n, m in matches.items()),
-        sep="; ",
+        f"{target:.1f}; thumbor at {match.quality}: ours x {len(picture) / match.bytes:.2f}",
         flush=True,
     )
-    return ScoredSize(photo, ours.size, len(picture), target, matches)
+    return ScoredSize(photo, ours.size, len(picture), target, match)
 
 
 def _pixels(data: bytes, dimensions: Dimensions | None = None) -> bytes:
@@ -164,15 +147,7 @@ def _pixels(data: bytes, dimensions: Dimensions | None = None) -> bytes:
     return file.getvalue()
 
 
-def _ratios(
-    rival: str, times: Mapping[str, Sequence[float]], sizes: Sequence[ScoredSize]
-) -> dict[str, float]:
-    """Return our share of the *rival*'s CPU time within a round, and of its bytes."""
-    cpu = (ours / theirs for ours, theirs in zip(times["ours"], times[rival], strict=True))
-    fair = [size for size in sizes if size.matches[rival].quality <= MAX_QUALITY] or sizes
-    shares = (size.bytes / size.matches[rival].bytes for size in fair)
-    return {
-        "cpu": round(statistics.median(cpu), 2),
-        "bytes": round(statistics.geometric_mean(shares), 2),
-        "sizes_in_bytes": len(fair),
-    }
+def _bytes_ratio(sizes: Sequence[ScoredSize]) -> float:
+    """Return our share of thumbor's bytes."""
+    fair = [size for size in sizes if size.thumbor.quality <= MAX_QUALITY] or sizes
+    return round(statistics.geometric_mean(size.bytes / size.thumbor.bytes for size in fair), 2)

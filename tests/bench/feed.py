@@ -152,9 +152,9 @@ async def compare(case: str, loads: Mapping[str, Load], requests: int, rounds: i
 
 
 async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
-    servers_by_name = {"published": (SOURCE, "published"), "newest": (SOURCE, "newest")}
+    sources = {"ours": SOURCE}
     if arguments.before:
-        servers_by_name["before"] = arguments.before.resolve(), "newest"
+        sources["before"] = arguments.before.resolve()
     async with AsyncExitStack() as stack:
         enter = stack.enter_async_context
         servers = await enter(embedded_servers(folder / "servers"))
@@ -162,7 +162,7 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
         photos = copies(await processed_documents(servers, folder, http), LIBRARY)
         apis = {}
         pages = {}
-        for name, (source, order) in servers_by_name.items():
+        for name, source in sources.items():
             space = in_space(servers, folder, name)
             space |= {
                 "PYTHONPATH": str(source),
@@ -172,7 +172,7 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
             # Start it first, because it would refuse a database whose photos have no files.
             apis[name] = await enter(running("api", space, http))
             await fill(space, photos, folder / name / "indexes.log")
-            pages[name] = await pages_of(apis[name], order, http)
+            pages[name] = await pages_of(apis[name], arguments.order, http)
         found = {}
         for case, connections in CASES.items():
             requests = arguments.requests * (3 if connections > 1 else 1)
@@ -189,6 +189,7 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--before", type=Path, help="src of another checkout, measured too")
+    parser.add_argument("--order", default="published")
     parser.add_argument("--requests", type=int, default=32, help="for each turn with new pages")
-    parser.add_argument("--rounds", type=int, default=5)
+    parser.add_argument("--rounds", type=int, default=7)
     run_command(parser, measure)

@@ -5,7 +5,7 @@
 Each sample that is wider than the width is uploaded, and fetched with the Accept header of each
 browser. SSIMULACRA2 compares the response with a PNG that was made directly of the upload. The
 JPEG's bytes at the same score follow from the slope between two JPEGs of that PNG. A score takes
-a second per megapixel or more, so ``--cache`` keeps them.
+a second per megapixel or more, so ``--cache`` keeps them. Run by ``make bench``.
 """
 
 import argparse

@@ -1,14 +1,13 @@
 """Measure ``resize`` and ``watermark`` for each kind of file that people upload.
 
-    python tests/bench/kinds.py [--rounds 3] [--only TEXT] [--before SRC] [--json FILE] [PHOTO...]
+    python tests/bench/kinds.py [--rounds 5] [--only TEXT] [--before SRC] [--json FILE] [PHOTO...]
 
 libvips makes the same sizes with the same format, quality, chroma, colour profile and sharpening,
 but draws no watermark and does not check its result. The implementations take turns, the fastest
 round counts, and a row is the mean of its files. Each row has its own process with the environment
 of a sandbox, whose peak memory is read before libvips is loaded.
 
-The files are made from the PHOTOs, which should be JPEGs of about 12 megapixels from cameras, or
-else from generated photos. Larger photos are mosaics of them. Run by ``make bench``.
+The files are mosaics of the PHOTOs, by default of Debian's wallpapers. Run by ``make bench``.
 """
 
 import argparse
@@ -35,25 +34,21 @@ from PIL.JpegImagePlugin import JpegImageFile, get_sampling
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from bench.photos import SAMPLES, make_chart, make_photos
+from bench.photos import SAMPLES, WALLPAPERS, make_chart
 from bench.processes import SOURCE
 from photo_pipeline.domain.values.stage import DELIVERY, ORIGINAL, Output, Picture
 from photo_pipeline.imaging.containers.webp import is_lossless_webp
 from photo_pipeline.imaging.decode.colour import Gamut, changes_colours, fitting_gamut
-from photo_pipeline.imaging.decode.colour_spaces import icc_profiles
 from photo_pipeline.imaging.decode.header import reopened
 from photo_pipeline.pipeline.stages import load
 from photo_pipeline.pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.pictures import save
 
-ROUNDS: Final = 3
+ROUNDS: Final = 5
 TEXT: Final = "We walked up to the lake on Sunday, 14 km in all, and were back before the rain. "
 SCREENSHOT_PHOTO_HEIGHTS: Final = (880, 660, 1170)  # 4:3, 16:9 and square, at the full width
-LARGE_SIZES: Final = {24: (6000, 4000), 36: (7360, 4912), 45: (8256, 5504), 60: (9504, 6336)}
-"""The sizes of cameras by megapixels. The last two are decoded at half size for 3840 pixels."""
-ADOBE_RGB: Final = icc_profiles.profile_from_chromaticities(
-    icc_profiles.ADOBE_RGB, icc_profiles.ADOBE_RGB_GAMMA
-)
+LARGE_SIZES: Final = {24: (6000, 4000), 45: (8256, 5504)}
+"""The sizes of cameras by megapixels. The second is decoded at half size for 3840 pixels."""
 BLUR: Final = np.outer((1, 2, 1), (1, 2, 1)) / 16
 KERNEL_SCALE: Final = 64  # libvips convolves fastest with integers
 
@@ -92,8 +87,7 @@ def make_large_photo(size: tuple[int, int], photos: Sequence[Image.Image]) -> Im
     return mosaic
 
 
-def default_cases(jpegs: Sequence[bytes], photos: Sequence[Image.Image]) -> Iterator[Case]:
-    first = photos[0]
+def default_cases(photos: Sequence[Image.Image]) -> Iterator[Case]:
     phone_photo = make_large_photo((4032, 3024), photos)
     chart = Image.open(io.BytesIO(make_chart((1600, 800))))
     dogs = ImageOps.fit(Image.open(SAMPLES / "dogs-orientation-6.jpg"), (1170, 880))
@@ -101,14 +95,13 @@ def default_cases(jpegs: Sequence[bytes], photos: Sequence[Image.Image]) -> Iter
         make_screenshot((1170, 2532), ImageOps.fit(photo, (1170, height)), 44)
         for height, photo in zip(SCREENSHOT_PHOTO_HEIGHTS, cycle(photos))
     ]
-    yield Case("JPEG, about 12 megapixels", jpegs)
-    yield Case("JPEG, 4032 pixels wide", [save(phone_photo, "JPEG", quality=92)])
+    yield Case("JPEG, 12 megapixels", [save(phone_photo, "JPEG", quality=92)])
     yield Case("The same, progressive", [save(phone_photo, "JPEG", quality=92, progressive=True)])
     yield Case("The same as PNG", [save(phone_photo, "PNG", compress_level=1)])
-    yield Case("WebP, 3 megapixels", [save(first.reduce(2), "WEBP")])
+    yield Case("WebP, 3 megapixels", [save(phone_photo.reduce(2), "WEBP")])
     yield Case("Screenshot of a web page", [make_screenshot((2560, 1440), chart, 28)])
     yield Case("Screenshot of a phone, with a photo", screenshots)
-    yield Case("One whose largest WebP is discarded", [make_screenshot((1170, 2532), dogs, 44)])
+    yield Case("Screenshot that is too large as WebP", [make_screenshot((1170, 2532), dogs, 44)])
     yield Case("Cut-out with transparency", [(SAMPLES / "fig-cutout-alpha.png").read_bytes()])
 
 
@@ -121,8 +114,6 @@ def portfolio_cases(photos: Sequence[Image.Image]) -> Iterator[Case]:
     files = {name: export(make_large_photo(size, photos)) for name, size in LARGE_SIZES.items()}
     for megapixels, data in files.items():
         yield Case(f"`portfolio`, {megapixels} megapixels", [data], GUIDE)
-    wide = export(make_large_photo(LARGE_SIZES[45], photos), icc_profile=ADOBE_RGB)
-    yield Case("`portfolio`, 45 megapixels in Adobe RGB", [wide], GUIDE)
     yield Case("`portfolio`, 45 megapixels, `delivery`", [files[45]], GUIDE | {"delivery": True})
 
 
@@ -248,7 +239,7 @@ def measure_in_process(source: Path, case: Case, rounds: int) -> dict[str, Any]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("files", nargs="*", type=Path, help="photos; default: generated ones")
+    parser.add_argument("files", nargs="*", type=Path, default=WALLPAPERS, help="real photos")
     parser.add_argument("--before", type=Path, help="src of another checkout, measured too")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
     parser.add_argument("--only", default="", help="measure the rows whose title has this text")
@@ -261,17 +252,15 @@ def main() -> None:
     sources = {"ours": SOURCE}
     if arguments.before:
         sources["before"] = arguments.before.resolve()
-    jpegs = [path.read_bytes() for path in arguments.files] or make_photos("M", 2)
-    photos = [Image.open(io.BytesIO(jpeg)).convert("RGB") for jpeg in jpegs]
+    photos = [Image.open(path).convert("RGB") for path in arguments.files]
     found: dict[str, Any] = {name: {} for name in sources}
-    for case in (*default_cases(jpegs, photos), *portfolio_cases(photos)):
+    for case in (*default_cases(photos), *portfolio_cases(photos)):
         if arguments.only not in case.title:
             continue
         for name, source in sources.items():
             figures = found[name][case.title] = measure_in_process(source, case, arguments.rounds)
             ratio = figures["resize_ms"] / figures["libvips_ms"]
             print(f"{case.title:42}{name:8}{ratio:5.2f}", *figures.items(), flush=True)
-    found["real_photos"] = len(arguments.files)
     if arguments.json:
         arguments.json.write_text(json.dumps(found, indent=2) + "\n", encoding="utf-8")
 

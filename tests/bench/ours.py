@@ -26,7 +26,6 @@ WAYS: Final[Mapping[str, Sequence[str]]] = {
 }
 """The role of each process: a single stage, or all stages."""
 
-ALONE: Final = 15  # photos uploaded to the idle system one by one
 LANES: Final = 8  # concurrent uploads
 WITHOUT_MODELS: Final = '[default]\ngate = "off"\ndetect.detectors = []\n'
 OUTCOME_WITHIN_S: Final = 120
@@ -144,20 +143,21 @@ async def fetch(url: str, http: aiohttp.ClientSession, accept: str = "*/*") -> b
 async def latency(
     photos: Sequence[Path], api: Role, http: aiohttp.ClientSession
 ) -> dict[str, float]:
-    """Measure single photos: the duration of the upload, and from there to the outcome (ms)."""
-    responded, reached, working = [], [], []
-    for photo in photos[:ALONE]:
+    """Return the mean milliseconds of single photos: of the upload, and from there to the outcome.
+
+    A median would jump between the times of photos with and without a gain map.
+    """
+    upload_s = []
+    outcome_s = []
+    for photo in photos:
         begin = time.monotonic()
         photo_id = await upload(api, photo, http)
-        response = datetime.now(UTC)
-        responded.append((time.monotonic() - begin) * 1000)
+        accepted_at = datetime.now(UTC)
+        upload_s.append(time.monotonic() - begin)
         document = await outcome(api, photo_id, http)
-        done = datetime.fromisoformat(document["finished_at"])
-        reached.append((done - response).total_seconds() * 1000)
-        working.append(sum(stage["work_ms"] for stage in document["stages"]))
+        finished_at = datetime.fromisoformat(document["finished_at"])
+        outcome_s.append((finished_at - accepted_at).total_seconds())
     return {
-        "upload_p50_ms": round(statistics.median(responded), 1),
-        "outcome_p50_ms": round(statistics.median(reached), 1),
-        "outcome_p95_ms": round(statistics.quantiles(reached, n=20)[-1], 1),
-        "stages_p50_ms": statistics.median(working),
+        "upload_ms": statistics.mean(upload_s) * 1000,
+        "outcome_ms": statistics.mean(outcome_s) * 1000,
     }

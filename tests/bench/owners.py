@@ -1,7 +1,7 @@
 """Measure how owners take turns: what a burst costs the others, its owner, and the servers.
 
 Each stage has one process, which starts after the last upload of the burst. The pictures are small,
-and detection has no models, so the cost of taking turns shows most. Run by ``make bench``.
+and detection has no models, so the cost of taking turns shows most.
 
 - Overtaking: how many photos of the burst finish while another owner's photo waits. That owner
   sends a photo right after the burst, and then one after another. The worst count is reported.

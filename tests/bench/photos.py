@@ -1,4 +1,4 @@
-"""Generate photos of 1.5 (S), 12 (M) and 24 (L) megapixels, a mosaic and a chart.
+"""Generate photos of 1.5 (S), 12 (M) and 24 (L) megapixels, and a chart.
 
 The photos are enlarged crops of real photographs with added sensor noise: softer than a camera's
 own photos, but with as many bytes to decode. The same seed gives the same photos.
@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Final
 
 import numpy as np
-from PIL import Image, ImageDraw, ImageOps
+from PIL import Image, ImageDraw
 
 from support.hdr_photos import NUMBERS, xmp
 from support.pictures import save
@@ -22,6 +22,19 @@ SOURCES: Final = (
     "mountains-orientation-3.jpg",
     "drum-orientation-5.jpg",
 )
+WALLPAPER_FOLDER: Final = Path("/usr/share/backgrounds")
+WALLPAPERS: Final = tuple(
+    WALLPAPER_FOLDER / f"{name}.jpg"
+    for name in (
+        *("mate/nature/Garden", "mate/nature/LadyBird", "mate/nature/Wood"),
+        *("Bridge_by_Sander_Klootwijk", "aitzgorri_by_Aitzol_Berasategi"),
+        *("sunset_by_Aitzol_Berasategi", "Dragonfly_by_Bolly", "Picture_0B_by_freespace"),
+        *("life_by_Aitzol_Berasategi", "picosdeeuropa_by_Aitzol_Berasategi"),
+        *("friends_by_Aitzol_Berasategi", "Wine_by_Jakkub_Mede"),  # these two are upright
+    )
+)
+"""Real photos that ``make bench`` installs. The samples would flatter the encoder, which was tuned
+on them."""
 SHARE: Final = (0.6, 0.95)
 """Minimum and maximum share of a source in a crop."""
 GAIN_MAP_REDUCTION: Final = 4  # of each side
@@ -67,18 +80,6 @@ def photo_files(name: str, count: int, folder: Path, hdr_share: float = 0) -> li
         made.append(folder / f"{name}-{i}.jpg")
         made[-1].write_bytes(data)
     return [made[i % len(made)] for i in range(count)]
-
-
-def make_mosaic() -> bytes:
-    """Return a JPEG like those of the set M, but with real detail: four photographs as tiles."""
-    kind = SETS["M"]
-    mosaic, tile = Image.new("RGB", (kind.width, kind.height)), (kind.width // 2, kind.height // 2)
-    for i, source in enumerate(SOURCES):
-        image = ImageOps.fit(Image.open(SAMPLES / source), tile, Image.Resampling.LANCZOS)
-        mosaic.paste(image, (i % 2 * tile[0], i // 2 * tile[1]))
-    out = io.BytesIO()
-    mosaic.save(out, "JPEG", quality=kind.quality)
-    return out.getvalue()
 
 
 def make_chart(size: tuple[int, int]) -> bytes:

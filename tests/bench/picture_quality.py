@@ -1,4 +1,4 @@
-"""Score the on-demand sizes of several presets, beside those of libvips.
+"""Score the on-demand AVIFs of several presets, beside those of libvips.
 
     python tests/bench/picture_quality.py [--photos 12] [--cache FILE] [--json FILE] [PHOTO...]
 
@@ -6,14 +6,13 @@ Each photo is uploaded with each preset, and fetched in the largest public width
 80 % of its rendition `2048`: `w1600`, or `w1080` for an upright photo. SSIMULACRA2 compares the
 response with a Lanczos reduction of the upload, without the bottom eighth, where the watermarks
 are. libvips scales the original, and its bytes at our score are interpolated between a few
-qualities. A score takes several seconds, so ``--cache`` keeps them.
+qualities. A score takes several seconds, so ``--cache`` keeps them. Run by ``make bench``.
 """
 
 import argparse
 import io
 import json
 import math
-import re
 import sys
 from collections.abc import Mapping, Sequence
 from contextlib import AsyncExitStack
@@ -30,7 +29,8 @@ from bench import rivals
 from bench.command import run_command
 from bench.formats import score
 from bench.ours import fetch, in_space, outcome, upload
-from bench.preset_costs import GUIDE_PRESET, PHOTOS, add_photo_arguments
+from bench.photos import WALLPAPERS
+from bench.preset_costs import add_photo_arguments
 from bench.processes import running
 from photo_pipeline.domain.rules.sizes.on_demand import WIDTHS
 from photo_pipeline.embedded.servers import embedded_servers
@@ -49,12 +49,8 @@ watermark = false
 resize.quality = 92
 watermark = false
 """
-SIZES: Final = (
-    *(("plain", "avif"), ("default", "avif"), ("fine", "avif"), ("portfolio", "avif")),
-    *(("plain", "webp"), ("fine", "webp")),
-)
-"""The preset and the format of each row."""
-VIPS_QUALITIES: Final = {"avif": (63, 76, 88), "webp": (80, 95)}
+ROWS: Final = ("default", "plain", "fine")
+VIPS_QUALITIES: Final = (63, 76, 88)
 
 
 class Point(NamedTuple):
@@ -79,34 +75,28 @@ class Scorer:
         return Point(found, len(data))
 
 
-def presets_text() -> str:
-    """Return PRESETS and the guide's preset without `sharpen`, which lowers the score."""
-    guide = re.sub(r"sharpen = .*\n", "", GUIDE_PRESET)
-    return PRESETS + guide.replace("{creator}", "Mary Anning")
-
-
 async def served_sizes(photos: Sequence[Path], folder: Path) -> dict[Path, dict[str, bytes]]:
-    """Return the responses of a running service, by photo and row."""
+    """Return the responses of a running service, by photo and preset."""
     async with AsyncExitStack() as stack:
         servers = await stack.enter_async_context(embedded_servers(folder / "servers"))
         http = await stack.enter_async_context(aiohttp.ClientSession())
-        environment = in_space(servers, folder, "quality") | {"PHOTO_SIGNING_SECRETS": "s" * 64}
-        Path(environment["PHOTO_PRESETS_FILE"]).write_text(presets_text(), encoding="utf-8")
+        environment = in_space(servers, folder, "quality")
+        Path(environment["PHOTO_PRESETS_FILE"]).write_text(PRESETS, encoding="utf-8")
         api = await stack.enter_async_context(running("api", environment, http))
         await stack.enter_async_context(running("resize,watermark", environment, http))
         served: dict[Path, dict[str, bytes]] = {}
         for photo in photos:
             documents = {
                 preset: await outcome(api, await upload(api, photo, http, preset), http)
-                for preset in dict(SIZES)
+                for preset in ROWS
             }
             largest = documents["plain"]["renditions"][0]["width"]
             width = max(each for each in WIDTHS if each <= MAX_SCALE * largest)
             served[photo] = {}
-            for preset, format_ in SIZES:
+            for preset in ROWS:
                 _check_watermarks(documents[preset])
-                url = f"{api.url}/photos/{documents[preset]['id']}/w{width}.{format_}"
-                served[photo][f"{preset} {format_}"] = await fetch(url, http)
+                url = f"{api.url}/photos/{documents[preset]['id']}/w{width}.avif"
+                served[photo][preset] = await fetch(url, http)
     return served
 
 
@@ -126,19 +116,12 @@ def bytes_at(score: float, points: Sequence[Point]) -> float:
 def compare(photo: Path, served: Mapping[str, bytes], cache: Path) -> dict[str, dict[str, float]]:
     """Return the figures of each row for one *photo*."""
     scorer = Scorer(photo, cache)
-    dimensions = Image.open(io.BytesIO(served["plain avif"])).size
-    encoders = {"avif": rivals.vips_avif, "webp": rivals.vips_webp}
-    vips = {
-        format_: [scorer(encoders[format_](photo, dimensions, quality)) for quality in qualities]
-        for format_, qualities in VIPS_QUALITIES.items()
-    }
-    rows = {f"libvips {format_}": points[0]._asdict() for format_, points in vips.items()}
+    dimensions = Image.open(io.BytesIO(served["plain"])).size
+    vips = [scorer(rivals.vips_avif(photo, dimensions, quality)) for quality in VIPS_QUALITIES]
+    rows = {}
     for row, data in served.items():
-        _, format_ = row.split()
         point = scorer(data)
-        rows[row] = point._asdict() | {
-            "of_vips": point.bytes / bytes_at(point.score, vips[format_])
-        }
+        rows[row] = point._asdict() | {"of_vips": point.bytes / bytes_at(point.score, vips)}
     print(photo.name, *(f"{row} {each['score']:.1f}" for row, each in rows.items()), flush=True)
     return rows
 
@@ -146,18 +129,16 @@ def compare(photo: Path, served: Mapping[str, bytes], cache: Path) -> dict[str, 
 def summarize(figures: Sequence[Mapping[str, float]]) -> dict[str, float]:
     """Return the median and the worst score of one row, and the geometric means of its bytes."""
     scores = [each["score"] for each in figures]
-    summary = {
+    return {
         "score": round(median(scores), 1),
         "worst": round(min(scores), 1),
         "kb": round(geometric_mean(each["bytes"] for each in figures) / 1000),
+        "of_vips": round(geometric_mean(each["of_vips"] for each in figures), 2),
     }
-    if "of_vips" in figures[0]:
-        summary["of_vips"] = round(geometric_mean(each["of_vips"] for each in figures), 2)
-    return summary
 
 
 async def measure(arguments: argparse.Namespace, folder: Path) -> dict[str, Any]:
-    photos = (arguments.files or PHOTOS)[: arguments.photos]
+    photos = (arguments.files or WALLPAPERS)[: arguments.photos]
     served = await served_sizes(photos, folder)
     cache = arguments.cache or folder / "scores.json"
     by_photo = [compare(photo, served[photo], cache) for photo in photos]

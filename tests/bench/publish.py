@@ -1,22 +1,17 @@
-"""Write the results of ``make bench`` into results.json, the manual, its plots and the README.
+"""Write the results of ``make bench`` into results.json, the manual and the README.
 
-A part without new results keeps its published ones. The README's figures for detection are copied
-from docs/internals/detection-quality.md.
+A part without new results keeps its published ones.
 """
 
 import argparse
 import json
 import sys
 from pathlib import Path
-from typing import Final
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from bench.plot import plot, plot_scaling
 from bench.run import FOLDER, PARTS
-from bench.table import PAGES, RESULTS, ROOT, with_results
-
-PLOT: Final = ROOT / "docs" / "pictures" / "benchmarks.svg"
+from bench.table import PAGES, RESULTS, with_results
 
 
 def main() -> None:
@@ -28,14 +23,9 @@ def main() -> None:
     results = {}
     for part in PARTS:
         file = folder / f"{part}.json"
-        if not file.exists() and part not in published:
-            print(f"{part:16}NOT MEASURED")
-            continue
         results[part] = json.loads(file.read_bytes()) if file.exists() else published[part]
         print(f"{part:16}{file if file.exists() else 'NOT MEASURED, the earlier results stay'}")
     pages = {page: with_results(page.read_text(encoding="utf-8"), results) for page in PAGES}
-    plot(results, PLOT)
-    plot_scaling(results["scaling"], PLOT.with_name("scaling.svg"))
     RESULTS.write_text(json.dumps(results, indent=1) + "\n", encoding="utf-8")
     for page, text in pages.items():
         page.write_text(text, encoding="utf-8")

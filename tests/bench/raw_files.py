@@ -2,7 +2,7 @@
 
 Both take turns, and the fastest round counts. ``resize`` should take at most 4 times as long.
 Each file has its own process with the environment of a sandbox, whose peak memory is read after the
-first ``resize``. Run by ``make bench``.
+first ``resize``.
 """
 
 import argparse

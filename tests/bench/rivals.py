@@ -2,7 +2,7 @@
 
 import io
 import os
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Final
 
@@ -28,12 +28,6 @@ def plain_resize(photo: bytes) -> dict[str, bytes]:
     return made
 
 
-def plain_pixels(photo: bytes, sizes: Iterable[tuple[int, int]]) -> list[Image.Image]:
-    """Return these renditions unencoded and in *sizes*, because others round differently."""
-    image = _upright(photo)
-    return [image.resize(size, Image.Resampling.LANCZOS) for size in sizes]
-
-
 def plain_watermark(renditions: Mapping[str, bytes], logo: Image.Image) -> dict[str, bytes]:
     """Watermark as a tutorial would: blend a layer as large as the picture."""
     made = {}
@@ -50,48 +44,17 @@ def plain_detect(rendition: bytes) -> bytes:
     return Image.open(io.BytesIO(rendition)).convert("RGB").resize((320, 320)).tobytes()
 
 
-def recoded(renditions: Mapping[str, bytes]) -> dict[str, bytes]:
-    """Decode and encode the renditions again: the minimum cost of a watermark."""
-    return {name: _jpeg(Image.open(io.BytesIO(renditions[name]))) for name in WATERMARKED}
-
-
-def vips_resize(photo: bytes, suffix: str = f".jpg[Q={QUALITY},strip]") -> dict[str, bytes]:
-    """Resize with the fastest way of libvips: shrink-on-load, then a cascade.
-
-    *suffix* is the format and its options in libvips's notation.
-    """
-    import pyvips  # noqa: PLC0415  # an optional dependency that starts threads
-
-    made = {}
-    image: Any = pyvips.Image.thumbnail_buffer(photo, SIZES[0], height=SIZES[0], size="down")
-    for i, side in enumerate(SIZES):
-        if i:
-            image = image.thumbnail_image(side, height=side, size="down")
-        image = image.copy_memory()
-        made[str(side)] = image.write_to_buffer(suffix)
-    return made
-
-
 def vips_avif(photo: Path, dimensions: tuple[int, int], quality: int) -> bytes:
     """Make an AVIF with these *dimensions* from the original, in sRGB and without metadata."""
+    import pyvips  # noqa: PLC0415  # an optional dependency that starts threads
+
     options = f"Q={quality},effort={9 - AVIF_SPEED},bitdepth=8,subsample-mode=on,keep=none"
-    return _vips_size(photo, dimensions, f".avif[{options}]")
-
-
-def vips_webp(photo: Path, dimensions: tuple[int, int], quality: int) -> bytes:
-    """Make a WebP like ``vips_avif``, with the default effort."""
-    return _vips_size(photo, dimensions, f".webp[Q={quality},keep=none]")
-
-
-def _vips_size(photo: Path, dimensions: tuple[int, int], suffix: str) -> bytes:
-    import pyvips  # noqa: PLC0415
-
     pyvips.cache_set_max(0)  # a new size cannot reuse an earlier result
     width, height = dimensions
     image: Any = pyvips.Image.thumbnail(str(photo), width, height=height, size="force")
     if image.get_typeof("icc-profile-data"):
         image = image.icc_transform("srgb")
-    return bytes(image.write_to_buffer(suffix))
+    return bytes(image.write_to_buffer(f".avif[{options}]"))
 
 
 def _upright(photo: bytes) -> Image.Image:

@@ -12,7 +12,6 @@ import signal
 import subprocess
 import sys
 import time
-from collections.abc import Sequence
 from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
@@ -22,33 +21,26 @@ import psutil
 
 BENCH: Final = Path(__file__).parent
 FOLDER: Final = BENCH.parents[1] / "data" / "bench"
-PART_TIMEOUT_S: Final = 2700  # twice the longest part on two cores
+PART_TIMEOUT_S: Final = 1800  # three times the longest part on two cores
 STOP_TIMEOUT_S: Final = 60
 VNNI_FLAGS: Final = frozenset({"avx512_vnni", "avx_vnni", "asimddp"})
 """The flags of the int8 dot products that the models use; the last is ARM's."""
 
 _FEW: Final = "--rounds 1 --photos 8"
 PARTS: Final = {
-    "delivery": ("delivery.py", "--rounds 1 --requests 200 --library 1000"),
-    "feed": ("feed.py", "--rounds 1 --requests 4"),
-    "first-view": ("first_view.py", "--rounds 1 --photos 1 --widths 640 --uploads 3"),
-    "pipeline": ("system.py pipeline", _FEW),
     "models": ("system.py models", _FEW),
     "stages": ("stages.py", "--rounds 1 --photos 1"),
-    "kinds": ("kinds.py", "--rounds 1"),
-    "raw-files": ("raw_files.py", "--rounds 1"),
+    "pipeline": ("system.py pipeline", _FEW),
     "messages": ("system.py messages", _FEW),
+    "kinds": ("kinds.py", "--rounds 1"),
+    "delivery": ("delivery.py", "--rounds 1 --requests 200 --library 1000"),
+    "feed": ("feed.py", "--rounds 1 --requests 4"),
+    "first-view": ("first_view.py", "--rounds 1 --photos 1 --widths 640"),
     "formats": ("formats.py", "--photos 1 --widths 640"),
     "picture-quality": ("picture_quality.py", "--photos 1"),
     "preset-costs": ("preset_costs.py", "--photos 1 --rounds 1"),
-    "s3": ("system.py s3", _FEW),
-    "owners": ("owners.py", "--photos 50 --owners 20 --rounds 1"),
-    "scaling": ("scaling.py", "--slots 4 --distant 4 --sleep 0.5"),
-    "listeners": ("listeners.py", "--idle 20 --crowds 30 --hints 200 --seconds 1"),
-    "days": ("days.py", "--rounds 1 --large-days 1"),
-    "dead-letters": ("dead_letters.py", "--rounds 1 --backlog 60"),
-    "tenfold": ("tenfold.py", "--rounds 1"),
-    "start": ("starting.py", "--rounds 1"),
+    "streams": ("streams.py", "--clients 30 --photos 40 --seconds 1"),
+    "scaling": ("scaling.py", "--slots 4 --sleep 0.5"),
 }
 """The command of each part, and its arguments for ``--quick``."""
 
@@ -57,22 +49,20 @@ def conditions(cpuinfo: str) -> dict[str, Any]:
     """Describe today and this machine, whose /proc/cpuinfo has the text *cpuinfo*."""
     lines = cpuinfo.splitlines()
     models = (line.partition(": ")[2] for line in lines if line.startswith("model name"))
-    processor = next(models, platform.machine())
-    memory_gib = psutil.virtual_memory().total / 2**30
     return {
         "date": datetime.now(UTC).date().isoformat(),
-        "machine": f"{os.cpu_count()} cores ({processor}), {memory_gib:.0f} GiB of memory and "
-        f"Python {platform.python_version()}",
+        "cores": os.cpu_count(),
+        "processor": next(models, platform.machine()),
+        "memory_gib": round(psutil.virtual_memory().total / 2**30),
+        "python": platform.python_version(),
         "vnni": not VNNI_FLAGS.isdisjoint(cpuinfo.split()),
     }
 
 
-def run_part(name: str, folder: Path, *, quick: bool, photos: Sequence[Path] = ()) -> bool:
+def run_part(name: str, folder: Path, *, quick: bool) -> bool:
     """Run the part *name*; return whether it has written new results to *folder*."""
     command, shorter = PARTS[name]
     script, *arguments = f"{command} {shorter if quick else ''}".split()
-    if name == "kinds":
-        arguments += map(str, photos)
     unfinished = folder / f"{name}.part"
     source = str(BENCH.parents[1] / "src")
     with subprocess.Popen(
@@ -109,7 +99,6 @@ def main() -> None:
     parser.add_argument("parts", nargs="*", help=f"default: {' '.join(PARTS)}")
     parser.add_argument("--folder", type=Path, default=FOLDER, help="where the results go")
     parser.add_argument("--quick", action="store_true", help="only check that the parts work")
-    parser.add_argument("--photos", type=Path, nargs="+", default=(), help="JPEGs for `kinds`")
     arguments = parser.parse_args()
     if unknown := set(arguments.parts) - PARTS.keys():
         parser.error(f"unknown parts: {' '.join(sorted(unknown))}; known: {' '.join(PARTS)}")
@@ -120,7 +109,7 @@ def main() -> None:
     for name in arguments.parts or PARTS:
         print(f"\n== {name}", flush=True)
         start = time.monotonic()
-        if not run_part(name, folder, quick=arguments.quick, photos=arguments.photos):
+        if not run_part(name, folder, quick=arguments.quick):
             failed.append(name)
         print(f"== {name} took {time.monotonic() - start:.0f} s", flush=True)
     if failed:

@@ -32,7 +32,6 @@ from photo_pipeline.domain.values.status import UNFINISHED
 from photo_pipeline.embedded.servers import EmbeddedServers
 from support.flagging_stage import install
 from support.models import USUAL_NSFW_MODEL
-from support.servers.delay import delaying
 from support.waiting import until
 
 PRESET: Final = """
@@ -47,8 +46,6 @@ UPLOADS: Final = {"queue": {}, "burst": {"owner": "busy"}, "import": {"backgroun
 """The form fields of each case. The case ``job`` reprocesses the photos of the burst."""
 MAX_SLOTS_PER_PROCESS: Final = 16
 OTHER_SLOTS: Final = 4  # for each of the other stages
-DISTANT_SLOTS: Final = 16
-DISTANT_DELAY_S: Final = 0.01
 END_WITHIN_S: Final = 600.0
 
 
@@ -123,9 +120,8 @@ class Bench:
     arguments: argparse.Namespace
 
     @asynccontextmanager
-    async def site(self, slots: int, delay_s: float) -> AsyncIterator[Site]:
-        name = f"{'distant' if delay_s else 'near'}{slots}"
-        environment = ours.in_space(self.servers, self.folder, name) | USUAL_NSFW_MODEL
+    async def site(self, slots: int) -> AsyncIterator[Site]:
+        environment = ours.in_space(self.servers, self.folder, f"slots{slots}") | USUAL_NSFW_MODEL
         environment |= {
             "PYTHONPATH": f"{self.folder / 'packages'}{os.pathsep}{self.arguments.source}",
             "PHOTO_OWNER_MAX_QUEUED": str(LIMIT),
@@ -145,9 +141,6 @@ class Bench:
                 own = environment | {"PHOTO_CONCURRENCY": str(concurrency)}
                 return await stack.enter_async_context(running(role, own, self.http))
 
-            if delay_s:
-                proxy = delaying(environment["PHOTO_MONGO_URL"], delay_s)
-                environment["PHOTO_MONGO_URL"] = (await stack.enter_async_context(proxy)).url
             api = await start("api")
             others = await start("resize,watermark,detect", min(slots, OTHER_SLOTS))
             for slots_left in range(slots, 0, -MAX_SLOTS_PER_PROCESS):
@@ -156,40 +149,36 @@ class Bench:
                 api=api, others=others, environment=environment, database=database, http=self.http
             )
 
-    async def measure(self, slots: int, delay_s: float = 0) -> dict[str, Any]:
+    async def measure(self, slots: int) -> dict[str, Any]:
         # With few slots, a burst needs the additional photos to be deferred at all.
         photos = max(slots * self.arguments.photos, LIMIT + self.arguments.photos // 2)
         ids = {}
         busy = {}
-        async with self.site(slots, delay_s) as site:
+        async with self.site(slots) as site:
             load = await load_of_others()
             for case in UPLOADS:
                 ids[case] = await site.process(case, photos)
                 busy[case] = round(await site.busy_slots(ids[case]), 2)
             await site.reprocess(ids["burst"])
             busy["job"] = round(await site.busy_slots(ids["burst"]), 2)
-        found = {"slots": slots, "delay_s": delay_s, "busy": busy, "load_of_others": round(load, 2)}
+        found = {"slots": slots, "busy": busy, "load_of_others": round(load, 2)}
         print(found, flush=True)
         return found
 
 
 async def measure(arguments: argparse.Namespace, folder: Path) -> dict[str, Any]:
-    """Measure each number of slots, and one of them with a distant database too."""
+    """Measure each number of slots."""
     install(folder / "packages", "sleep", sleeping_stage.__file__)
     async with bench_servers(folder / "servers") as servers, aiohttp.ClientSession() as http:
         bench = Bench(servers, http, folder, arguments)
         runs = [await bench.measure(slots) for slots in arguments.slots]
-        runs += [await bench.measure(slots, DISTANT_DELAY_S) for slots in arguments.distant]
     return {"sleep_s": arguments.sleep, "photos_per_slot": arguments.photos, "runs": runs}
 
 
 def main() -> None:
     """Measure, print, and write JSON if requested."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--slots", type=int, nargs="*", default=[1, 4, 16, 64])
-    parser.add_argument(
-        "--distant", type=int, nargs="*", default=[DISTANT_SLOTS], help="slots with a slow MongoDB"
-    )
+    parser.add_argument("--slots", type=int, nargs="*", default=[4, 16, 64])
     parser.add_argument("--sleep", type=float, default=3.0, help="mean seconds for each photo")
     parser.add_argument("--photos", type=int, default=8, help="for each slot")
     parser.add_argument("--source", type=Path, default=SOURCE, help="src of another checkout")

@@ -1,6 +1,6 @@
 """Measure how long each role takes to become ready, and its idle memory with child processes.
 
-The roles use the default settings, so ``detect`` loads all models. Run by ``make bench``.
+The roles use the default settings, so ``detect`` loads all models.
 """
 
 import argparse

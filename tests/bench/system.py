@@ -1,25 +1,23 @@
-"""Compare the whole pipeline with its floor and with other task queues.
+"""Measure the whole pipeline, and compare it with Celery.
 
-All use the same real servers, and two worker processes for each queue with one photo at a time:
-bare processes that run the stages on files (the floor), our own roles, and Celery, Dramatiq and
-plain drivers. They take turns, so that a busy machine slows all of them. Detection models are
-switched off, because they would dominate all results; the part ``models`` measures our own roles
-with them. Another source tree of this project takes turns with this one:
+All use the same real servers, and two worker processes for each queue with one photo at a time.
+They take turns, so that a busy machine slows all of them. Only the part ``models`` has detection
+models, because they would dominate the comparisons. Another source tree of this project takes
+turns with this one:
 
     git worktree add ../before COMMIT
-    python tests/bench/system.py pipeline --peers celery --before ../before/src
+    python tests/bench/system.py pipeline --before ../before/src
 
 Run by ``make bench``.
 """
 
 import argparse
-import asyncio
 import shutil
+import statistics
 import sys
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
@@ -28,7 +26,7 @@ from PIL import Image
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from bench import floor, ours, report
+from bench import ours, report
 from bench.capacity import HDR_SHARE
 from bench.command import run_command
 from bench.nsfw_model import write_nsfw_model
@@ -39,19 +37,19 @@ from bench.servers import bench_servers
 from bench.turns import WORKERS, Contender, Turn
 from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.storage.blobs import IDENTITIES
-from support.servers.s3 import s3_server
 
-PHOTOS: Final = {"S": 100, "M": 40, "L": 20}  # per turn
+PHOTOS: Final = {"S": 48, "M": 18, "L": 12}  # per turn
+MODEL_PHOTOS: Final = 30  # per turn; with fewer, the start and the end would lower the photos/s
 MESSAGES: Final = 300  # photos per turn, when only messages are measured
 FEW: Final = 4 * WORKERS  # photos to warm up each system
-ROUNDS: Final = 3
-PEERS: Final = "celery,dramatiq,aio_pika"
+ALONE: Final = 4  # photos per round that are uploaded to the idle pipeline one by one
+ROUNDS: Final = {"pipeline": 7, "models": 7, "messages": 3}
+"""Times with pictures vary much more between turns than those of messages."""
 MODELS: Final = {
     "none": {},
-    "off": {"PHOTO_PRESETS_FILE": "", "PHOTO_UNDERSTANDING": "off"},
     "tags": {"PHOTO_PRESETS_FILE": "", "PHOTO_UNDERSTANDING": "tags"},
 }
-"""The settings for no detectors, for the default preset without SigLIP, and with it."""
+"""The settings for no detectors, and for the default preset with all its models."""
 NOOP: Final = Path(__file__).parent / "noop"
 
 
@@ -69,61 +67,48 @@ class Bench:
     rounds: int
     count: int | None
     sets: Sequence[str]
-    frameworks: Sequence[str]
     sources: Mapping[str, Path]
-
-    def photos(self, name: str, hdr_share: float = 0) -> list[Path]:
-        """Return the photos of one turn, from the set *name*."""
-        return photo_files(name, self.count or PHOTOS[name], self.folder, hdr_share)
 
     async def start_ours(
         self,
         name: str,
         stack: AsyncExitStack,
         patches: str = "",
-        storage: Callable[[], str] | None = None,
+        ways: Iterable[str] = ours.WAYS,
         **settings: str,
     ) -> dict[str, ours.Pipeline]:
-        """Start our own roles, fused and separate, with each source; they end with *stack*.
+        """Start our own roles in these *ways* with each source; they end with *stack*.
 
-        Modules in the folder *patches* replace those of the same name. *storage* returns a new URL
-        for the photos, which are in files otherwise.
+        Modules in the folder *patches* replace those of the same name.
         """
         running = {}
         for tree, source in self.sources.items():
-            for way, roles in ours.WAYS.items():
+            for way in ways:
                 space = ours.in_space(self.servers, self.folder, f"{tree}-{way}-{name}") | settings
                 space["PYTHONPATH"] = f"{patches}:{source}".lstrip(":")
-                if storage:
-                    space["PHOTO_STORAGE_URL"] = storage()
-                pipeline = ours.pipeline(roles, space, self.servers, self.http)
+                pipeline = ours.pipeline(ours.WAYS[way], space, self.servers, self.http)
                 running[f"{tree}, {way}"] = await stack.enter_async_context(pipeline)
         return running
 
     async def start_peers(
         self, peers: Mapping[str, Peer], stack: AsyncExitStack
     ) -> dict[str, Contender]:
-        """Start the selected *peers*; they end with *stack*."""
+        """Start the *peers*; they end with *stack*."""
         return {
             name: await stack.enter_async_context(
                 running_peer(peer, f"{peer.work}{i}", self.servers, self.folder)
             )
             for i, (name, peer) in enumerate(peers.items())
-            if peer.framework in self.frameworks
         }
 
     async def in_turns(
-        self,
-        contenders: Mapping[str, Contender],
-        photos: Sequence[Path],
-        *,
-        by_clock: bool = False,
+        self, contenders: Mapping[str, Contender], photos: Sequence[Path]
     ) -> dict[str, Any]:
         """Give each system one turn per round, and return the summary."""
         turns: dict[str, list[Turn]] = {name: [] for name in contenders}
         loads = []
         for _ in range(self.rounds):
-            loads.append(0 if by_clock else await load_of_others())
+            loads.append(await load_of_others())
             for name, run in contenders.items():
                 turns[name].append(await run(photos))
         return {"photos": len(photos), "rounds": self.rounds, **report.compared(turns, loads)}
@@ -138,12 +123,10 @@ class Bench:
 async def with_pictures(bench: Bench) -> dict[str, Any]:
     """Compare all systems with photos of each size."""
     found: dict[str, Any] = {}
-    photos = {name: bench.photos(name) for name in bench.sets}
+    photos = {
+        name: photo_files(name, bench.count or PHOTOS[name], bench.folder) for name in bench.sets
+    }
     async with AsyncExitStack() as stack:
-        floors: dict[str, Contender] = {
-            f"{report.FLOOR}, {way}": partial(_floor, way, bench.folder / "floor")
-            for way in floor.WAYS
-        }
         pipelines = await bench.start_ours("pictures", stack)
         queues: dict[str, Contender] = {
             **{way: each.workers for way, each in pipelines.items()},
@@ -152,33 +135,46 @@ async def with_pictures(bench: Bench) -> dict[str, Any]:
         for run in queues.values():
             await run(photos[bench.sets[0]][:FEW])
         for name, files in photos.items():
-            found[name] = await bench.in_turns({**floors, **queues}, files)
+            found[name] = await bench.in_turns(queues, files)
             title = f"{SETS[name].width} x {SETS[name].height} pixels"
-            report.show(title, found[name], {n: peer.unlike for n, peer in WITH_PICTURES.items()})
+            report.show(title, found[name])
             bench.clear()
     return {"sets": found}
 
 
 async def with_models(bench: Bench) -> dict[str, Any]:
-    """Measure our own roles with each choice of models, also one photo at a time."""
-    photos = bench.photos("M", HDR_SHARE)
+    """Measure separate stages with each choice of models, also one photo at a time."""
+    photos = photo_files("M", bench.count or MODEL_PHOTOS, bench.folder, HDR_SHARE)
     nsfw_model = write_nsfw_model(bench.folder.parent)
     async with AsyncExitStack() as stack:
         running = {}
         for models, settings in MODELS.items():
             pipelines = await bench.start_ours(
-                models, stack, PHOTO_UNSAFE_MODEL=nsfw_model, **settings
+                models, stack, ways=["separate"], PHOTO_UNSAFE_MODEL=nsfw_model, **settings
             )
             running |= {f"{way}, {models}": each for way, each in pipelines.items()}
         for each in running.values():
             await each.workers(photos[:FEW])
         found = await bench.in_turns({way: each.workers for way, each in running.items()}, photos)
-        report.show("12 megapixels, by models", found, {}, report.TIMES_THE_CPU)
-        latency = {}
-        for way, each in running.items():
-            latency[way] = await ours.latency(photos, each.api, bench.http)
-            print(f"  one photo alone, {way}: {latency[way]}")
-    return {**found, "latency": latency}
+        report.show("12 megapixels, by models", found)
+        return found | {"latency": await _latencies(bench, running, photos[:ALONE])}
+
+
+async def _latencies(
+    bench: Bench, pipelines: Mapping[str, ours.Pipeline], photos: Sequence[Path]
+) -> dict[str, dict[str, int]]:
+    """Let the *pipelines* take turns with single photos; return the medians of the rounds."""
+    turns: dict[str, list[dict[str, float]]] = {way: [] for way in pipelines}
+    for _ in range(bench.rounds):
+        for way, each in pipelines.items():
+            turns[way].append(await ours.latency(photos, each.api, bench.http))
+    found = {}
+    for way, taken in turns.items():
+        found[way] = {
+            figure: round(statistics.median(turn[figure] for turn in taken)) for figure in taken[0]
+        }
+        print(f"  one photo alone, {way}: {found[way]}")
+    return found
 
 
 async def messages_only(bench: Bench) -> dict[str, Any]:
@@ -194,24 +190,7 @@ async def messages_only(bench: Bench) -> dict[str, Any]:
         for run in contenders.values():
             await run(photos[:FEW])
         found = await bench.in_turns(contenders, photos)
-    unlike = {name: peer.unlike for name, peer in MESSAGES_ONLY.items()}
-    report.show("Messages and status writes only", found, unlike, report.TIMES_THE_CPU)
-    return found
-
-
-async def with_s3(bench: Bench) -> dict[str, Any]:
-    """Compare photos in S3 with photos in files, on our own roles."""
-    photos = bench.photos("M")
-    async with s3_server(bench.folder.parent / "s3") as s3, AsyncExitStack() as stack:
-        contenders: dict[str, Contender] = {}
-        for backend, storage in {"files": None, "S3": s3.new_url}.items():
-            running = await bench.start_ours(backend, stack, storage=storage, **s3.environment)
-            contenders |= {f"{way}, {backend}": each.workers for way, each in running.items()}
-        for run in contenders.values():
-            await run(photos[:FEW])
-        # By the clock even on a busy machine: CPU times leave out the waiting for S3.
-        found = await bench.in_turns(contenders, photos, by_clock=True)
-    report.show("12 megapixels, in files and in S3", found, {})
+    report.show("Messages and status writes only", found)
     return found
 
 
@@ -219,12 +198,7 @@ PARTS: Final = {
     "pipeline": with_pictures,
     "models": with_models,
     "messages": messages_only,
-    "s3": with_s3,
 }
-
-
-async def _floor(way: str, folder: Path, photos: Sequence[Path]) -> Turn:
-    return Turn(*await asyncio.to_thread(floor.floor, way, photos, folder, WORKERS))
 
 
 async def measure(arguments: argparse.Namespace, folder: Path) -> dict[str, Any]:
@@ -239,10 +213,9 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> dict[str, Any]
             servers=servers,
             http=http,
             folder=folder / "spaces",
-            rounds=arguments.rounds,
+            rounds=arguments.rounds or ROUNDS[arguments.part],
             count=arguments.photos,
             sets=arguments.sets.split(","),
-            frameworks=arguments.peers.split(","),
             sources={report.OURS: SOURCE} | ({"before": before.resolve()} if before else {}),
         )
         return await PARTS[arguments.part](bench)
@@ -255,12 +228,9 @@ def main() -> None:
     parser.add_argument("--sets", default="S,M", help="sets of photos, separated by commas")
     parser.add_argument("--photos", type=int, help="photos per turn")
     parser.add_argument(
-        "--peers", default=PEERS, help="systems to compare with, separated by commas"
-    )
-    parser.add_argument(
         "--before", type=Path, help="folder of another photo_pipeline, measured too"
     )
-    parser.add_argument("--rounds", type=int, default=ROUNDS)
+    parser.add_argument("--rounds", type=int)
     run_command(parser, measure)
 
 

@@ -1,4 +1,8 @@
-"""Turn benchmark results into the measured blocks of the manual and the README."""
+"""Turn benchmark results into the measured blocks of the manual and the README.
+
+The blocks show no difference that is within the noise: a figure has two significant digits, and a
+ratio near 1 is written in words.
+"""
 
 import re
 import textwrap
@@ -6,8 +10,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, Final
 
-from bench.capacity import processor_kind
-from bench.report import BY_CPU, QUIET, TIMES_AS_FAST
+from bench.capacity import mixed_ms, processor_kind, stream_memory_mb
+from bench.report import BY_CPU
 
 ROOT: Final = Path(__file__).parents[2]
 PAGES: Final = (
@@ -16,60 +20,16 @@ PAGES: Final = (
     ROOT / "README.md",
 )
 RESULTS: Final = Path(__file__).with_name("results.json")
-DETECTION: Final = ROOT / "docs" / "internals" / "detection-quality.md"
+
+MAX_NOISE: Final = 1.2
+"""The factor by which two times of the same work differ on an idle virtual machine."""
+WAYS: Final = ("separate", "fused")
+SETS: Final = {"M": "12 megapixels", "S": "1.5 megapixels"}
+PLAIN_PILLOW: Final = "Celery, plain Pillow"
+USUAL_JPEG: Final = "JPEG, 12 megapixels"
 
 _BLOCK: Final = re.compile(r"(<!--measured:(\w+)-->).*?(<!--/measured-->)", re.DOTALL)
 _LINE_LENGTH: Final = 120
-
-SETS: Final = {"S": "1.5 megapixels", "M": "12 megapixels", "L": "24 megapixels"}
-WAYS: Final = ("separate", "fused")
-OTHERS: Final = {
-    "Celery, plain Pillow": "Celery, plain Pillow",
-    "Celery durable, plain Pillow": "Durable Celery, plain Pillow",
-    "Celery": "Celery, our stages",
-    "Celery durable": "Durable Celery, our stages",
-    "Dramatiq": "Dramatiq, our stages",
-    "floor": "Our stages without a queue",
-}
-
-FEED_CASES: Final = {
-    "crowd": "One page, 16 connections",
-    "popular": "16 pages, the first most often, 16 connections",
-    "new": "New pages, one connection",
-}
-
-ARRIVALS: Final = {
-    "queue": "A full queue",
-    "burst": "One owner's burst",
-    "import": "An import",
-    "job": "A job",
-}
-
-SCORED_SIZES: Final = {
-    "plain avif": "AVIF, no watermark",
-    "default avif": "AVIF, under a watermark",
-    "fine avif": "AVIF, `quality = 92`",
-    "portfolio avif": "AVIF, the preset for photographers without `sharpen`",
-    "libvips avif": "libvips, AVIF 63 at speed 8",
-    "plain webp": "WebP, no watermark",
-    "fine webp": "WebP, `quality = 92`",
-    "libvips webp": "libvips, WebP 80",
-}
-
-PRESET_LINES: Final = {
-    "sizes": "a size of 3840 pixels",
-    "quality": "`quality = 92`",
-    "sharpen": "`sharpen = 0.5`",
-    "all": "the whole preset",
-}
-_SOURCES: Final = ("original", "rendition")
-
-LISTENERS: Final = {
-    "websocket": "`/ws/{id}`",
-    "events": "`/events/{id}`",
-    "owner": "`/ws`",
-    "wait": "`?wait=`",
-}
 
 Results = Mapping[str, Any]
 
@@ -79,477 +39,253 @@ def with_results(text: str, results: Results) -> str:
     return _BLOCK.sub(lambda m: f"{m[1]}\n\n{BLOCKS[m[2]](results)}\n\n{m[3]}", text)
 
 
+def rounded(value: float) -> str:
+    """Format a measured *value* with two significant digits."""
+    return f"{float(f'{value:.2g}'):,g}"
+
+
+def relative(ratio: float) -> str:
+    """Format the *ratio* of two times."""
+    if 1 / MAX_NOISE < ratio < MAX_NOISE:
+        return "about the same"
+    return f"{rounded(round(ratio, 1))} times"
+
+
+def _processor(part: Results) -> str:
+    conditions = part["conditions"]
+    return f"{conditions['cores']} cores ({conditions['processor']}, {processor_kind(part)})"
+
+
 def _conditions(results: Results) -> str:
     runs: dict[str, list[str]] = {}
-    for part, found in results.items():
-        when = "on {date}, with {machine}".format_map(found["conditions"])
-        when += f", {processor_kind(found)}"
-        runs.setdefault(when, []).append(f"`{part}`")
+    for name, part in results.items():
+        conditions = part["conditions"]
+        run = (
+            f"on {conditions['date']}, with {_processor(part)}, "
+            f"{conditions['memory_gib']} GiB of memory and Python {conditions['python']}"
+        )
+        runs.setdefault(run, []).append(f"`{name}`")
     sentences = [
-        f"`make bench` measured {'its figures' if len(runs) == 1 else ', '.join(parts)} {when}."
-        for when, parts in runs.items()
+        f"`make bench` measured {'all figures' if len(runs) == 1 else ', '.join(parts)} {run}."
+        for run, parts in runs.items()
     ]
-    timed = (*results["pipeline"]["sets"].values(), results["models"], results["messages"])
-    if any(part["photos_per_s_by"] == BY_CPU for part in timed):
+    if results["models"]["photos_per_s_by"] == BY_CPU:
         sentences.append("The machine was busy, so speeds were calculated from CPU times.")
     return _paragraph(*sentences)
 
 
-def delivery_rows(results: Results) -> dict[str, Mapping[str, float]]:
-    """Return the cost of each kind of request, by its title."""
-    cases, library = results["delivery"]["cases"], results["delivery"]["library"]
-    titles = {
-        "rendition": "Rendition",
-        "library": f"Among {library:,} photos",
-        "signed": "Signed URL",
-        "open": "Without a gate",
-        "size": "Stored `w800`",
-        "304": "`304` response",
-        "list": "List of 50, repeated",
-        "pages": "List of 50, new",
+def _parts(results: Results) -> str:
+    return _paragraph(f"The parts are {', '.join(f'`{name}`' for name in results)}.")
+
+
+def _models(results: Results) -> str:
+    part = results["models"]
+    rows = []
+    for models, title in {"tags": "Tags, faces and NSFW", "none": "None"}.items():
+        way = f"ours, separate, {models}"
+        latency_s = part["latency"][way]["outcome_ms"] / 1000
+        rows.append((title, f"{part['ways'][way]['photos_per_s']:.1f}", f"{latency_s:.1f}"))
+    return _table(("Models", "Photos per second", "Latency, s"), rows)
+
+
+def _stages(results: Results) -> str:
+    cpu = results["stages"]["cpu_ms"]
+    blurring_ms = cpu["detect: and blurring"] - cpu["detect: and its models"]
+    times = {
+        "`resize`": mixed_ms(cpu, "resize"),
+        "`watermark`": mixed_ms(cpu, "watermark"),
+        f"`detect`, {processor_kind(results['stages'])}": mixed_ms(cpu, "detect: and its models"),
+        "`detect` without models": cpu["detect"],
+        "`blur_faces` in one rendition, in addition": blurring_ms,
     }
-    peers = {name: cases["rendition"][name] for name in ("nginx", "bare aiohttp", "thumbor")}
-    return peers | {title: cases[case]["ours"] for case, title in titles.items()}
+    return _table(("Stage", "CPU time, ms"), ((title, rounded(ms)) for title, ms in times.items()))
+
+
+def _against_plain_pillow(results: Results, name: str, way: str) -> str:
+    ratios = results["pipeline"]["sets"][name]["times_the_cpu"]
+    return relative(ratios[f"ours, {way}"][PLAIN_PILLOW])
+
+
+def _pipeline(results: Results) -> str:
+    rows = (
+        (title, *(_against_plain_pillow(results, name, way) for way in WAYS))
+        for name, title in SETS.items()
+    )
+    return _table(("Our CPU time, against Celery", "Separate stages", "Fused stages"), rows)
+
+
+def _messages(results: Results) -> str:
+    ways = results["messages"]["ways"]
+    rows = (
+        (title, *(f"{ways[f'{name}, {way}']['cpu_ms']:.0f}" for way in WAYS))
+        for name, title in {"ours": "Photo Pipeline", "Celery": "Celery"}.items()
+    )
+    return _table(("Overhead per photo", "Separate stages, ms", "Fused stages, ms"), rows)
+
+
+def _against_libvips(kind: Results) -> str:
+    return relative(kind["resize_ms"] / kind["libvips_ms"])
+
+
+def _kinds(results: Results) -> str:
+    kinds = results["kinds"]["ours"]
+    times = {title: kind["resize_ms"] + kind["watermark_ms"] for title, kind in kinds.items()}
+    rows = (
+        (
+            title,
+            "" if title == USUAL_JPEG else relative(times[title] / times[USUAL_JPEG]),
+            _against_libvips(kind),
+            rounded(kind["peak_mb"]),
+        )
+        for title, kind in kinds.items()
+    )
+    return _table(("File", "Against the JPEG", "Against libvips", "Peak memory, MB"), rows)
 
 
 def _delivery(results: Results) -> str:
-    rows = (
-        (title, f"{c['server_ms']:.2f}", _optional(c["database_ms"], 2), f"{c['times_bare']:.1f}")
-        for title, c in delivery_rows(results).items()
-    )
-    return _table(("CPU per request", "Server, ms", "MongoDB, ms", "Times bare aiohttp"), rows)
+    part = results["delivery"]
+    servers = part["servers"]
+    ratios = {
+        "Our CPU time, against thumbor": servers["thumbor"]["ours_to_it"],
+        "Our CPU time, against nginx": servers["nginx"]["ours_to_it"],
+        f"Any of {part['library']:,} photos, against a popular picture": (
+            1 / servers["ours, any photo"]["ours_to_it"]
+        ),
+    }
+    rows = [("CPU time for a popular picture", f"{servers['ours']['cpu_ms']:.1f} ms")]
+    rows += [(title, relative(ratio)) for title, ratio in ratios.items()]
+    return _table(("One request", "Result"), rows)
 
 
 def _feed(results: Results) -> str:
-    rows = []
-    for case, title in FEED_CASES.items():
-        costs = (results["feed"]["cases"][case][order] for order in ("published", "newest"))
-        rows.append((title, *(f"{c['server_ms']:.1f} + {c['database_ms']:.1f}" for c in costs)))
-    return _table(("API + MongoDB per page, ms", "`order=published`", "`order=newest`"), rows)
+    titles = {
+        "crowd": "One page, 16 connections",
+        "popular": "16 pages, the first most often, 16 connections",
+        "new": "New pages, one connection",
+    }
+    cases = results["feed"]["cases"]
+    rows = ((title, rounded(cases[case]["ours"]["cpu_ms"])) for case, title in titles.items())
+    return _table(("Requests", "CPU time per page, ms"), rows)
 
 
 def _first_view(results: Results) -> str:
-    found = results["first-view"]["ours"]
-    sizes, gallery, flood = found["sizes"], found["gallery"], found["flood"]
-    ratios = {
-        name: (f"{each['cpu']:.2f}", f"{each['bytes']:.2f}")
-        for name, each in sizes["ours_to"].items()
-    }
-    rows = (
-        (title, f"{sizes['cpu_ms'][name]:.0f}", *ratios.get(name, ("", "")))
-        for name, title in _SIZERS.items()
-    )
+    sizes = results["first-view"]["ours"]["sizes"]
+    gallery = results["first-view"]["ours"]["gallery"]
     first, second = gallery["ready"]
-    others = _paragraph(
-        f"Of {gallery['sizes']} sizes `w{gallery['width']}` requested at once, {first} are ready "
-        f"at the first request, and {second} at the second, {gallery['pause_s']} s later.",
-        f"While {flood['clients']} clients request new sizes, the median upload "
-        f"without models takes {flood['times_idle']:.1f} times as long.",
-        f"In Chrome, a chart takes {found['chart']['times_stored']:.0%} of the bytes of its "
-        "lossless rendition.",
+    return _paragraph(
+        f"A new size takes {rounded(sizes['cpu_ms']['ours, watermarked'])} ms of CPU time.",
+        f"Against thumbor, the CPU time is {relative(sizes['times_the_cpu'])},",
+        f"for {sizes['times_the_bytes']:.2f} times the bytes.",
+        f"If a gallery requests {gallery['sizes']} new sizes from one worker at once,",
+        f"{first} are ready at the first request, and {second} after {gallery['pause_s']} seconds.",
     )
-    heads = ("New size", "CPU, ms", "Our relative CPU", "Our relative bytes")
-    return f"{_table(heads, rows)}\n\n{others}"
-
-
-_SIZERS: Final = {
-    "ours": "Ours",
-    "ours, watermarked": "Ours, default preset",
-    "libvips": "libvips",
-    "thumbor": "thumbor",
-}
 
 
 def _formats(results: Results) -> str:
-    found = results["formats"]
-    avif, webp = (found["formats"][name]["bytes_at_equal_score"] for name in ("avif", "webp"))
-    return _paragraph(
-        f"At equal SSIMULACRA2 scores, AVIF takes {avif:.0%} and WebP {webp:.0%} of the bytes of "
-        f"our JPEG. These are geometric means over {found['pictures']} pictures that are "
-        f"{' and '.join(map(str, found['widths']))} pixels wide."
-    )
+    formats = results["formats"]["formats"]
+    avif, webp = (formats[name]["bytes_at_equal_score"] for name in ("avif", "webp"))
+    return f"At equal scores, AVIF takes {avif:.0%} and WebP {webp:.0%} of the bytes of our JPEG."
 
 
 def _picture_quality(results: Results) -> str:
-    found = results["picture-quality"]["rows"]
+    titles = {
+        "default": "With a watermark",
+        "plain": "Without a watermark",
+        "fine": "The same with `quality = 92`",
+    }
     rows = []
-    for row, title in SCORED_SIZES.items():
-        figures = found[row]
-        scores = f"{figures['score']:.1f}", f"{figures['worst']:.1f}"
-        rows.append((title, *scores, str(figures["kb"]), _optional(figures.get("of_vips", 0), 2)))
-    return _table(("`w1600`", "Median score", "Worst", "kB", "Times libvips's bytes"), rows)
+    for row, title in titles.items():
+        figures = results["picture-quality"]["rows"][row]
+        scores = f"{figures['score']:.0f}", f"{figures['worst']:.0f}"
+        rows.append((title, *scores, rounded(figures["kb"]), f"{figures['of_vips']:.2f} times"))
+    return _table(("AVIF", "Median score", "Worst score", "kB", "Bytes, against libvips"), rows)
 
 
 def _preset_costs(results: Results) -> str:
+    titles = {
+        "sizes": "a size of 3840 pixels",
+        "quality": "`quality = 92`",
+        "sharpen": "`sharpen = 0.5`",
+        "all": "the whole preset",
+    }
     ratios = results["preset-costs"]["ratios"]
     rows = (
         (title, f"{ratios[f'{line} cpu']:.2f}", f"{ratios[f'{line} bytes']:.2f}")
-        for line, title in PRESET_LINES.items()
+        for line, title in titles.items()
     )
     return _table(("Compared with the default", "CPU time of `resize`", "Stored bytes"), rows)
 
 
-def _sharpening(results: Results) -> str:
-    ratios = results["preset-costs"]["ratios"]
-    rows = (
-        (f"{side} pixels", *(f"{ratios[f'{side} from {source}']:.2f}" for source in _SOURCES))
-        for side in (640, 1600)
-    )
-    return _table(("Fine detail, against none", "From the original", "From `2048`"), rows)
-
-
-def _speedup(found: Results, way: str, other: str) -> float:
-    ratios = found[TIMES_AS_FAST][f"ours, {way}"]
-    return float(ratios.get(f"{other}, {way}") or ratios[other])  # of the same mode, if any
-
-
-def _pipeline(results: Results) -> str:
-    sets = results["pipeline"]["sets"]
-    rows = (
-        (title, *(" / ".join(f"{_speedup(s, w, other):.2f}" for w in WAYS) for s in sets.values()))
-        for other, title in OTHERS.items()
-    )
-    return _table(("Times as fast as", *(SETS[name] for name in sets)), rows)
-
-
-def _messages(results: Results) -> str:
-    separate, fused = (
-        {name: results["messages"]["ways"][f"{name}, {way}"]["cpu_ms"] for name in _SENDERS}
-        for way in WAYS
-    )
-    rows = (
-        (title, f"{separate[name]:.1f}", f"{fused[name]:.1f}") for name, title in _SENDERS.items()
-    )
-    return _table(("CPU per photo", "Separate, ms", "Fused, ms"), rows)
-
-
-_SENDERS: Final = {
-    "ours": "Photo Pipeline",
-    "Celery": "Durable Celery",
-    "Dramatiq": "Dramatiq",
-    "aio-pika and Motor alone": "Bare drivers",
-}
-
-
-def _models(results: Results) -> str:
-    found = results["models"]
-    titles = {"none": "None", "off": "Without tags", "tags": "All"}
-    columns = (
-        ("ways", "photos_per_s", ".1f"),
-        ("ways", "cpu_ms", ".0f"),
-        ("latency", "outcome_p50_ms", ".0f"),
-    )
-    rows = (
-        [title]
-        + [
-            " / ".join(f"{found[kind][f'ours, {way}, {models}'][figure]:{spec}}" for way in WAYS)
-            for kind, figure, spec in columns
-        ]
-        for models, title in titles.items()
-    )
-    return _table(("Models", "Photos/s", "CPU, ms", "Latency, ms"), rows)
-
-
-def _s3(results: Results) -> str:
-    ratios = results["s3"][TIMES_AS_FAST]
-    separate, fused = (ratios[f"ours, {way}, S3"][f"ours, {way}, files"] for way in WAYS)
-    return _paragraph(
-        f"With an S3 server on the same machine and no models, separate stages reach "
-        f"{separate:.0%} of their speed with local files, and fused stages {fused:.0%}."
-    )
-
-
-def _stages(results: Results) -> str:
-    found = results["stages"]["M"]
-    cpu = found["cpu_ms"]
-    titles = {
-        "resize": "`resize`",
-        "watermark": "`watermark`",
-        "detect": "`detect` without models",
-        "detect: and its models": "`detect`",
-        "detect: and blurring": "`detect` with `blur_faces`",
+def _streams(results: Results) -> str:
+    restart = results["streams"]["restart"]
+    crowd = results["streams"]["crowd"]
+    idle_ms_per_s = (crowd["cpu_ms_per_s"] + crowd["mongodb_ms_per_s"]) / crowd["clients"] * 1000
+    resuming_s = restart["cpu_s"] / restart["clients"] * 1000
+    rows = {
+        "Memory without clients": f"{rounded(restart['idle_mb'])} MB",
+        "Memory for each 1,000 clients": f"{rounded(stream_memory_mb(restart))} MB",
+        "CPU time for 1,000 idle clients, with MongoDB's": f"{rounded(idle_ms_per_s)} ms a second",
+        "CPU time for 1,000 clients that resume": f"{resuming_s:.0f} s",
+        "Median delay until a client gets a change": f"{crowd['median_delay_ms']:.0f} ms",
     }
-    rows = (
-        (title, f"{cpu[way]:.0f}", _optional(cpu.get(f"{way}, HDR", 0), 0))
-        for way, title in titles.items()
-    )
-    table = _table(("Stage", "CPU, ms", "HDR photo, ms"), rows)
-    similarity = min(ways["ours"][0] for ways in found["likeness_to_plain"].values())
-    others = _paragraph(
-        f"For the same four renditions, plain Pillow takes {cpu['resize: plain Pillow']:.0f} ms. "
-        "Our renditions and Pillow's have a structural similarity of at least "
-        f"{int(similarity * 1000) / 1000}."
-    )
-    return f"{table}\n\n{others}"
-
-
-def _start(results: Results) -> str:
-    rows = (
-        (f"`{role}`", f"{each['ready_s']:.1f}", f"{each['idle_mb']:.0f}")
-        for role, each in results["start"]["ours"].items()
-    )
-    return _table(("Role", "Ready after, s", "Idle memory, MB"), rows)
-
-
-def _kinds(results: Results) -> str:
-    times = ("`resize`, ms", "`watermark`, ms", "libvips, ms")
-    heads = ("File", *times, "Relative CPU", "Bytes", "Peak memory, MB")
-    rows = (
-        (
-            kind,
-            *(f"{found[name]:.0f}" for name in ("resize_ms", "watermark_ms", "libvips_ms")),
-            f"{found['resize_ms'] / found['libvips_ms']:.2f}",
-            f"{found['bytes'] / found['libvips_bytes']:.2f}",
-            f"{found['peak_mb']:.0f}",
-        )
-        for kind, found in results["kinds"]["ours"].items()
-    )
-    count = results["kinds"]["real_photos"]
-    photos = f"{count} photos from cameras" if count else "generated photos"
-    return f"{_table(heads, rows)}\n\nThis run used {photos}."
-
-
-def _raw_files(results: Results) -> str:
-    heads = ("DNG", "`resize`, ms", "LibRaw, ms", "Relative CPU", "Peak memory, MB")
-    rows = (
-        (
-            f"{megapixels} megapixels",
-            *(f"{found[name]:.0f}" for name in ("resize_ms", "libraw_ms")),
-            f"{found['resize_ms'] / found['libraw_ms']:.1f}",
-            f"{found['peak_mb']:.0f}",
-        )
-        for megapixels, found in results["raw-files"]["ours"].items()
-    )
-    return _table(heads, rows)
-
-
-def _listeners(results: Results) -> str:
-    part = results["listeners"]
-    ours = part["ours"]
-    idle_heads = (f"One of {part['idle_listeners']} idle listeners", "Queries/s", "CPU, ms/s")
-    idle_heads += ("Memory, kB",)
-    idle_rows = (
-        (
-            LISTENERS[kind],
-            f"{cost['queries_per_s']:.3f}",
-            f"{cost['cpu_ms_per_s']:.3f}",
-            str(ours["memory_mb"][kind]),  # megabytes for 1,000
-        )
-        for kind, cost in ours["idle"].items()
-    )
-    figures = {
-        "rss_mb": "Memory, MB",
-        "cpu_ms_per_s": "API, ms/s",
-        "mongodb_ms_per_s": "MongoDB, ms/s",
-        "queries_per_s": "Queries/s",
-        "median_delay_ms": "Median delay, ms",
-    }
-    crowd_rows = (
-        (f"{int(count):,}", *(f"{found[name]:,.0f}" for name in figures))
-        for count, found in part["crowds"].items()
-    )
-    examined = ours["examined"]
-    hints = ours["hints"]
-    per_photo = ours["hints_per_photo"]
-    sentences = [
-        f"Without other listeners, the median delay is {ours['quiet_delay_ms']:.0f} ms.",
-        f"A hint with two changes that no client wants takes {hints['cpu_ms']:.2f} ms.",
-        f"That is {hints['times_dropping']:.1f} times the CPU time of dropping it with aio-pika.",
-        f"The five hints of a photo with separate stages take {per_photo['unfollowed_ms']:.1f} ms,",
-        f"or {per_photo['followed_ms']:.1f} ms while a key follows `/ws` without `photos=true`.",
-        "For an owner of 3 photos, beside 900 photos that have just changed, MongoDB examines",
-        f"{examined['stream']} documents for the stream and {examined['list']} for the list.",
-    ]
-    if part["load_of_others"] > QUIET:
-        sentences.append("The machine was busy, which lengthens the delays.")
-    crowds = _table(("Streams", *figures.values()), crowd_rows)
-    tables = (_table(idle_heads, idle_rows), crowds, _rushes(ours))
-    return "\n\n".join((*tables, _paragraph(*sentences)))
-
-
-def _rushes(ours: Results) -> str:
-    heads = ("Connecting at once", "All open, s", "API CPU, s", "Peak memory, MB")
-    heads += ("Longest status request, s", "Longest upload, s", "Load average")
-    rows = []
-    for case, listeners in {"rush": "owners", "restart": "streams, after a kill"}.items():
-        found = ours[case]
-        waits = found["longest_wait_s"]
-        costs = (f"{found[name]:,.0f}" for name in ("seconds", "cpu_s", "peak_mb"))
-        others = (f"{waits['status']:.1f}", f"{waits['upload']:.1f}", str(found["load_average"]))
-        rows.append((f"{found['listeners']:,} {listeners}", *costs, *others))
-    return _table(heads, rows)
-
-
-def _owners(results: Results) -> str:
-    if "owners" not in results:
-        return "No complete run has been published yet."
-    part = results["owners"]
-    burst, large_burst = part["burst"], part["large_burst"]
-    few, many = part["costs"]
-    few_ms, many_ms = (cost["reconcile_ms"] + cost["database_ms"] for cost in (few, many))
-    owners = f"{many['owners']} busy owners against {few['owners']}"
-    overtaking = "Photos of a burst of {:,} that finish while another owner's photo waits"
-    rows = (
-        (
-            overtaking.format(burst["photos"]),
-            f"{burst['overtaking']}; without turns {burst['overtaking_without_turns']}",
-        ),
-        (overtaking.format(large_burst["photos"]), str(large_burst["overtaking"])),
-        (
-            f"Time for a burst of {burst['photos']:,}, against no turns",
-            f"{burst['times_as_long']:.2f}",
-        ),
-        (
-            f"CPU of `reconcile` and MongoDB per photo, {owners}",
-            f"{many_ms / few_ms:.2f} ({many_ms:.0f} and {few_ms:.0f} ms)",
-        ),
-    )
-    return _table(("With `PHOTO_OWNER_MAX_QUEUED=10`", "Result"), rows)
+    return _table((f"One API process with {crowd['clients']:,} clients", "Result"), rows.items())
 
 
 def _scaling(results: Results) -> str:
-    cases = [case for case in ARRIVALS if case != "queue"]
     rows = []
     for run in results["scaling"]["runs"]:
-        slots = str(run["slots"])
-        if run["delay_s"]:
-            slots += f", MongoDB {run['delay_s'] * 1000:.0f} ms away"
-        full = run["busy"]["queue"]
-        rows.append((slots, f"{full:.1f}", *(f"{run['busy'][case] / full:.2f}" for case in cases)))
-    heads = ("Slots", "Busy with a full queue", *(ARRIVALS[case] for case in cases))
-    return _table(heads, rows)
-
-
-def _days(results: Results) -> str:
-    part = results["days"]
-    rows = (
-        (
-            f"{row['days']} days of {row['day_size']:,} photos, `by={row['by']}`",
-            *(f"{row[terms]:.1f}" for terms in ("none", "word", "visitor")),
-        )
-        for row in part["days"]
+        busy = run["busy"]
+        fewest = min(busy["burst"], busy["import"], busy["job"])
+        rows.append((str(run["slots"]), f"{busy['queue']:.0f}", f"{fewest:.0f}"))
+    return _table(
+        ("Slots", "Busy with a full queue", "Busy with a burst, an import or a job"), rows
     )
-    table = _table(("Times a list of as many items", "No terms", "A word", "`view=visitor`"), rows)
-    label = part["label"]
-    others = _paragraph(
-        f"`/labels` finds a rare label among an owner's {label['photos']:,} photos in "
-        f"{label['times_list']:.1f} times the CPU time of a new list of 50."
-    )
-    return f"{table}\n\n{others}"
-
-
-def _dead_letters(results: Results) -> str:
-    part = results["dead-letters"]
-    cost = part["cpu_ms"]
-    cases = (
-        ("Erase one photo", "photo", "no backlog", "photo alone"),
-        (f"Erase an owner of {part['owner_photos']} photos", "owner", "no backlog", "owner alone"),
-        ("`dead discard --fingerprint`", "group", "`POST /dead/discard`", "request"),
-        (f"`dead discard` with {part['many_ids']} ids", "many ids", "one id", "one id"),
-    )
-    rows = (
-        (title, f"{cost[case]:,.0f}", other_title, f"{cost[case] / cost[other]:.1f}")
-        for title, case, other_title, other in cases
-    )
-    heads = (f"With {part['backlog']} dead letters", "CPU, ms", "Compared with", "Times as much")
-    return _table(heads, rows)
-
-
-def _tenfold(results: Results) -> str:
-    rows = []
-    for title, case in results["tenfold"]["cases"].items():
-        small_ms, large_ms = case["cpu_ms"]
-        small_input = f"{case['sizes'][0]:,} {case['unit']}"
-        costs = f"{small_ms:,.0f}", f"{large_ms:,.0f}", f"{large_ms / small_ms:.1f}"
-        rows.append((title, small_input, *costs))
-    heads = ("Work", "Input", "CPU, ms", "Ten times the input, ms", "Growth")
-    return _table(heads, rows)
 
 
 def _headlines(results: Results) -> str:
-    ways = results["models"]["ways"]
-
-    def speed(models: str) -> str:
-        rates = [ways[f"ours, {way}, {models}"]["photos_per_s"] for way in WAYS]
-        digits = 1 if min(rates) < 5 else 0
-        return f"{_span(rates, digits)} photos a second"
-
-    library = results["delivery"]["library"]
-    served = results["delivery"]["cases"]["library"]["ours"]
+    large, small = (_against_plain_pillow(results, name, "separate") for name in SETS)
+    renditions = _against_libvips(results["kinds"]["ours"][USUAL_JPEG])
+    new_size = relative(results["first-view"]["ours"]["sizes"]["times_the_cpu"])
+    serving = relative(results["delivery"]["servers"]["thumbor"]["ours_to_it"])
     rows = (
-        (
-            f"The default job with tags, faces and NSFW, for harmless photos of {SETS['M']}",
-            speed("tags"),
-        ),
-        ("The same without the models", speed("none")),
-        (f"Serve a stored picture, among {library:,} photos", f"{served['cpu_ms']:.1f} ms of CPU"),
+        (f"Resize and watermark a photo of {SETS['M']}", "Celery with plain Pillow", large),
+        (f"The same for {SETS['S']}", "Celery with plain Pillow", small),
+        ("Make the renditions of a JPEG", "libvips", renditions),
+        ("Make a new AVIF size on demand", "thumbor", new_size),
+        ("Serve a popular picture", "thumbor", serving),
     )
-    return _table(("Task", "Result"), rows, align="---")
-
-
-_QUALITY_TITLES: Final = {
-    # Not the 25 rules with better results, whose phrases served to choose the threshold.
-    "rules for 57 other things": (
-        "Everyday things that cover at least 5 % of a photo, by moderation rules"
-    ),
-    "the same 57 with `parts`": 'The same with `detect.rule_detail = "parts"`',
-    "Text: contact details in 10 fonts": "Contact details written on a photo, if a preset asks",
-    "mirrored and cropped by 3 to 30 %": (
-        "Mirrored and cropped copies of blocked photographs, if not tilted"
-    ),
-}
-
-
-def quality_headlines(page: str) -> str:
-    """Return the README's excerpt of the table that detection_quality.py made for *page*."""
-    rows = []
-    for name, title in _QUALITY_TITLES.items():
-        (line,) = (each for each in page.splitlines() if each.startswith(f"| {name} |"))
-        recall, false_alarms, *_ = re.findall(r"\| ([\d.]+ % of [\d,]+)", line)
-        rows.append((title, recall, false_alarms))
-    return _table(("Looking for", "Found", "False alarms"), rows)
-
-
-def _span(values: Iterable[float], digits: int) -> str:
-    return " to ".join(dict.fromkeys(f"{value:.{digits}f}" for value in sorted(values)))
-
-
-def _optional(value: float, digits: int) -> str:
-    return f"{value:.{digits}f}" if value else ""
+    speed = results["models"]["ways"]["ours, separate, tags"]["photos_per_s"]
+    whole_job = _paragraph(
+        f"With all models, {_processor(results['models'])} process {speed:.1f} photos",
+        f"of {SETS['M']} a second.",
+    )
+    return f"{_table(('Work', 'Compared with', 'Our CPU time'), rows)}\n\n{whole_job}"
 
 
 def _paragraph(*sentences: str) -> str:
     return textwrap.fill(" ".join(sentences), _LINE_LENGTH, break_on_hyphens=False)
 
 
-def _table(heads: Sequence[str], rows: Iterable[Sequence[str]], align: str = "--:") -> str:
+def _table(heads: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     head, *lines = (f"| {' | '.join(row)} |" for row in (heads, *rows))
-    return "\n".join((head, "|---|" + f"{align}|" * (len(heads) - 1), *lines))
+    return "\n".join((head, "|---|" + "--:|" * (len(heads) - 1), *lines))
 
 
 BLOCKS: Final[Mapping[str, Callable[[Results], str]]] = {
     "conditions": _conditions,
+    "models": _models,
+    "stages": _stages,
+    "pipeline": _pipeline,
+    "messages": _messages,
+    "kinds": _kinds,
     "delivery": _delivery,
     "feed": _feed,
     "first_view": _first_view,
     "formats": _formats,
     "picture_quality": _picture_quality,
     "preset_costs": _preset_costs,
-    "sharpening": _sharpening,
-    "pipeline": _pipeline,
-    "messages": _messages,
-    "models": _models,
-    "s3": _s3,
-    "stages": _stages,
-    "kinds": _kinds,
-    "raw_files": _raw_files,
-    "listeners": _listeners,
-    "owners": _owners,
+    "streams": _streams,
     "scaling": _scaling,
-    "days": _days,
-    "dead_letters": _dead_letters,
-    "tenfold": _tenfold,
-    "start": _start,
+    "parts": _parts,
     "headlines": _headlines,
-    "quality": lambda _: quality_headlines(DETECTION.read_text(encoding="utf-8")),
 }

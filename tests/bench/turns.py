@@ -11,7 +11,7 @@ import asyncio
 import os
 import signal
 import time
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -24,18 +24,17 @@ from pymongo.asynchronous.database import AsyncDatabase
 from bench.processes import cpu_ms, family
 from photo_pipeline.embedded.servers import EmbeddedServers
 
-WORKERS: Final = 2  # processes for each queue, and of the floor
+WORKERS: Final = 2  # processes for each queue
 END_WITHIN_S: Final = 180.0  # ten times the longest turn
 POLL_INTERVAL_S: Final = 0.05
 MAX_IDLE_TURN_S: Final = 5.0  # idle roles repeat most of their checks within this time
-WRITES: Final = ("insert", "update", "findAndModify", "delete", "bulkWrite")
 
 Database = AsyncDatabase[dict[str, Any]]
 
 
 @dataclass(frozen=True, slots=True)
 class Turn:
-    """The result of one turn; CPU times and status writes are per photo.
+    """The result of one turn; CPU times are per photo.
 
     ``cpu_ms`` includes ``broker_ms`` and ``database_ms``, but not what the servers need for the
     upload.
@@ -43,7 +42,6 @@ class Turn:
 
     photos_per_s: float
     cpu_ms: float
-    status_writes: float = 0
     broker_ms: float = 0
     database_ms: float = 0
     upload_broker_ms: float = 0
@@ -96,14 +94,12 @@ class Workers:
             before_upload = self._server_times()
             ids = await self.fill(photos)
             uploading = self._server_times().since(before_upload)
-            writes_before = await self._writes()
             workers_before_ms = cpu_ms(pids)
             before_work = self._server_times()
             start = datetime.now(UTC)
         await self._ended(ids)
         workers_ms = cpu_ms(pids) - workers_before_ms
         working = self._server_times().since(before_work)
-        writes = await self._writes() - writes_before
         end = await self._last_end(ids)
         idle = await self._idle_turn(min(working.seconds, MAX_IDLE_TURN_S), ids[-1])
         upload = uploading.per_photo(len(ids), idle)
@@ -111,7 +107,6 @@ class Workers:
         return Turn(
             photos_per_s=len(ids) / (end - start).total_seconds(),
             cpu_ms=workers_ms / len(ids) + work.broker_ms + work.database_ms,
-            status_writes=writes / len(ids),
             broker_ms=work.broker_ms,
             database_ms=work.database_ms,
             upload_broker_ms=upload.broker_ms,
@@ -148,12 +143,6 @@ class Workers:
             raise RuntimeError(f"{len(failed)} photos failed: {failed[0]}")
         end: datetime = max(document["finished_at"] for document in found)
         return end
-
-    async def _writes(self) -> int:
-        """Return how many write commands the database has executed."""
-        status: Mapping[str, Any] = await self.database.command("serverStatus")
-        commands = status["metrics"]["commands"]
-        return sum(int(commands.get(name, {}).get("total", 0)) for name in WRITES)
 
 
 @contextmanager

@@ -18,15 +18,14 @@ from photo_pipeline.storage.mongo.queries.horizon import MAX_CANDIDATES
 from support.deployment.manifests import PRODUCTION, named, of_kind, roles
 from support.paths import ROOT
 
-PAGES: Final = capacity.read_pages()
-TEXT: Final = PAGES[capacity.PAGE]
+RESULTS: Final = json.loads(capacity.RESULTS.read_bytes())
+TEXT: Final = capacity.PAGE.read_text()
 PROSE: Final = " ".join(TEXT.split())
-GIVEN: Final = capacity.on_processor(capacity.inputs(PAGES), capacity.WITHOUT_VNNI)
+GIVEN: Final = capacity.on_processor(capacity.inputs(TEXT, RESULTS), capacity.WITHOUT_VNNI)
 
 
 def test_table_follows_from_the_inputs() -> None:
-    measured = capacity.measured(json.loads(capacity.RESULTS.read_bytes()))
-    assert capacity.updated(PAGES, measured) == PAGES, "run python tests/bench/capacity.py"
+    assert capacity.updated(TEXT, RESULTS) == TEXT, "run python tests/bench/capacity.py"
     assert f"| Uploads a day | {' | '.join(f'{n:,}' for n in capacity.COLUMNS)} |" in TEXT
 
 
@@ -46,15 +45,23 @@ def test_subscribers_and_minimum_match_the_manifests() -> None:
     assert sum(w.manifest["spec"]["replicas"] for w in others) == capacity.OTHERS
 
 
-def test_largest_column_fits_the_replica_limits() -> None:
-    needs = capacity.needs(GIVEN, max(capacity.COLUMNS))
+def test_plan_knows_the_replica_limits() -> None:
     most = {s: named(PRODUCTION, "ScaledObject", s)["spec"]["maxReplicaCount"] for s in PIPELINE}
-    for stage, replicas in most.items():
-        assert replicas >= needs[f"`{stage}` processes"]
     (autoscaler,) = of_kind(PRODUCTION, "HorizontalPodAutoscaler")
-    most["api"] = autoscaler["spec"]["maxReplicas"]
     variables = {each["name"]: each for each in roles(PRODUCTION)["api"].main["env"]}
-    assert most["api"] * int(variables["PHOTO_API_PROCESSES"]["value"]) >= needs["`api` processes"]
+    processes = int(variables["PHOTO_API_PROCESSES"]["value"])
+    most["api"] = autoscaler["spec"]["maxReplicas"] * processes
+    assert most == capacity.MAXIMUM
+
+
+def test_plan_is_the_same_whether_the_benchmark_had_vnni() -> None:
+    def times_ms(*, vnni: bool, factor: int) -> capacity.Figures:
+        stages = RESULTS["stages"]["cpu_ms"]
+        detect = {name: ms * factor for name, ms in stages.items() if name.startswith("detect")}
+        part = {"cpu_ms": stages | detect, "conditions": {"vnni": vnni}}
+        return capacity.times_ms(RESULTS | {"stages": part})
+
+    assert times_ms(vnni=False, factor=2) == pytest.approx(times_ms(vnni=True, factor=1))
 
 
 @pytest.mark.parametrize("stage", PIPELINE)
@@ -64,7 +71,7 @@ def test_queue_length_per_replica_is_ten_seconds_of_work(stage: str) -> None:
     assert 0.75 * capacity.TARGET_WAIT_S <= seconds <= capacity.TARGET_WAIT_S
 
 
-def test_listeners_are_planned_for_the_deployed_limits() -> None:
+def test_stream_clients_are_planned_for_the_deployed_limits() -> None:
     compose = (ROOT / "compose.yml").read_text()
     compose_mib, compose_processes = capacity.API_LIMITS["Compose with separate stages"]
     assert f"${{API_MEMORY:-{compose_mib}m}}" in compose

@@ -38,7 +38,9 @@ PNG_LEVEL: Final = 2
 """Compared with zlib's default 6: a fifth of the time, a fifth more bytes (photo with alpha)."""
 WEBP_METHOD: Final = 2  # Compared with libwebp's default 4: 40 % of the time, 3 % more bytes.
 MAX_WEBP_METHOD: Final = 6
-AVIF_SPEED: Final = 9  # Compared with libavif's default 6: a sixth of the time, a tenth more bytes.
+AVIF_SPEED: Final = 9
+"""Compared with libavif's default 6: a sixth of the time, a tenth more bytes. Even speed 8 takes
+three to four times as long."""
 MAX_AVIF_SPEED: Final = 10
 LOSSLESS_EFFORT: Final = 20  # Compared with the default 75: a third of the time, 2 % more bytes.
 JPEG_BYTES: Final = 6

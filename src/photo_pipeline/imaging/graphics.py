@@ -151,6 +151,7 @@ def encode_graphic(
         return default_picture
     exact_webp = replace(exact_encoding, format="webp")
     pixels = _with_fewer_shades(image) if scaled else image
+    # Encode both, because an estimate of their sizes often chooses wrongly.
     lossless = encode(name, pixels, exact_webp, fields, gamut)
     if default_picture.format == "png" and len(lossless.data) > LARGE_BYTES:
         lossy = encode_photo(name, image, encoding, fields, gamut)

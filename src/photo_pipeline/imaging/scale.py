@@ -27,6 +27,7 @@ REDUCING_GAP: Final = 3.0
 """When shrinking by more than six, Pillow first averages whole pixels, and leaves a factor of three
 to six to LANCZOS. That takes a third of the time, and Pillow calls the result indistinguishable."""
 
+# Renditions use LANCZOS: a cubic filter lowers the SSIMULACRA2 score of small ones by 1 or more.
 LANCZOS: Final = Image.Resampling.LANCZOS
 BILINEAR: Final = Image.Resampling.BILINEAR
 BICUBIC: Final = Image.Resampling.BICUBIC

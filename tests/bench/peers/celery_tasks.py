@@ -15,9 +15,9 @@ app = Celery("bench", broker=tasks.AMQP_URL)
 app.conf.update(
     task_acks_late=True,
     task_ignore_result=True,
-    task_reject_on_worker_lost=tasks.DURABLE,  # otherwise a killed process loses its photo
-    task_create_missing_queue_type="quorum" if tasks.DURABLE else "classic",
-    broker_transport_options={"confirm_publish": tasks.DURABLE},
+    task_reject_on_worker_lost=True,  # otherwise a killed process loses its photo
+    task_create_missing_queue_type="quorum",
+    broker_transport_options={"confirm_publish": True},
     broker_connection_retry_on_startup=True,
     worker_prefetch_multiplier=int(os.environ["BENCH_PREFETCH"]),
     worker_hijack_root_logger=False,

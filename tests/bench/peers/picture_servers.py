@@ -1,4 +1,4 @@
-"""Serve the same pictures with bare aiohttp, nginx and thumbor, each in one process."""
+"""Serve the same pictures with nginx and thumbor, each in one process."""
 
 import shutil
 import sys
@@ -14,8 +14,6 @@ from bench.processes import started, until_ready
 from bench.rivals import AVIF_SPEED
 from photo_pipeline.embedded.ports import free_ports
 
-BARE: Final = "bare aiohttp"
-PICTURE_SERVERS: Final = (BARE, "nginx", "thumbor")
 NGINX: Final = "/usr/sbin/nginx"
 # thumbor needs other versions of Pillow and webcolors, so it has an environment of its own.
 THUMBOR: Final = Path(sys.prefix, "thumbor", "bin", "thumbor")
@@ -68,12 +66,10 @@ async def picture_server(
     if name == "nginx":
         conf.write_text(_NGINX_CONF.format(port=port, files=files))
         program, command = NGINX, ("-p", conf.parent, "-c", conf, "-e", log)
-    elif name == "thumbor":
+    else:
         conf.write_text(_THUMBOR_CONF.format(files=files))
         program, command = str(THUMBOR), ("--ip", "127.0.0.1", "--port", port, "--conf", conf)
         url += "/unsafe/fit-in/1280x1280"
-    else:
-        program, command = sys.executable, (Path(__file__).with_name("bare_files.py"), port, files)
     async with started([str(each) for each in command], {}, log, program) as process:
         await until_ready(process, f"{url}/0.jpg", log, http)
         views = [View(f"{url}/{number}.jpg", picture) for number, picture in enumerate(pictures)]

@@ -1,4 +1,4 @@
-"""Run other task queues on the same servers."""
+"""Run Celery on the same servers, with quorum queues, publisher confirms and synced files."""
 
 import asyncio
 import sys
@@ -18,25 +18,16 @@ from photo_pipeline.embedded.servers import EmbeddedServers
 from photo_pipeline.pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 
 TESTS: Final = Path(__file__).parents[2]
-FUSED: Final = ("fused",)
-AS_IT_COMES: Final = "classic queues, no publisher confirms, files not synced"
+TASKS: Final = "bench.peers.celery_tasks"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Peer:
-    """A configuration of another task queue.
+    """A configuration of Celery. Each of ``steps`` has its own queue."""
 
-    Each of ``steps`` has its own queue. ``durable`` systems keep our promises: quorum queues,
-    publisher confirms and synced files. ``unlike`` names the promises that a system does not keep.
-    """
-
-    framework: str
-    unlike: str = ""
-    work: str = "same"
+    work: str
     steps: Sequence[str] = PIPELINE
-    threads: int = 1
     prefetch: int = 1
-    durable: bool = False
 
     @property
     def processes(self) -> int:
@@ -44,37 +35,14 @@ class Peer:
         return WORKERS if self.work == "plain" else WORKERS * len(self.steps)
 
 
-_CELERY: Final = Peer(framework="celery", unlike=AS_IT_COMES)
-_DURABLE_CELERY: Final = Peer(framework="celery", durable=True)
-_DRAMATIQ: Final = Peer(framework="dramatiq", unlike=AS_IT_COMES)
+WITH_PICTURES: Final[Mapping[str, Peer]] = {"Celery, plain Pillow": Peer(work="plain")}
+"""With the image code of a tutorial."""
 
-WITH_PICTURES: Final[Mapping[str, Peer]] = {
-    "Celery, separate": _CELERY,
-    "Celery, fused": replace(_CELERY, steps=FUSED),
-    "Celery durable, separate": _DURABLE_CELERY,
-    "Celery durable, fused": replace(_DURABLE_CELERY, steps=FUSED),
-    "Dramatiq, separate": _DRAMATIQ,
-    "Dramatiq, fused": replace(_DRAMATIQ, steps=FUSED),
-    "Celery, plain Pillow": replace(_CELERY, work="plain"),
-    "Celery durable, plain Pillow": replace(_DURABLE_CELERY, work="plain"),
-}
-"""With our own stage functions, and with the code of a tutorial."""
-
-BASELINE: Final = "aio-pika and Motor alone"
-_MINIMAL: Final = Peer(framework="aio_pika", work="nothing", durable=True)
-# Short tasks want a large prefetch, says Celery's manual; 8 threads are Dramatiq's default.
-_TUNED_CELERY: Final = replace(_DURABLE_CELERY, work="nothing", prefetch=16)
-_TUNED_DRAMATIQ: Final = replace(
-    _TUNED_CELERY, framework="dramatiq", threads=8, unlike="classic queues"
-)
-
+# Celery's manual recommends a large prefetch for short tasks.
+_SHORT_TASKS: Final = Peer(work="nothing", prefetch=16)
 MESSAGES_ONLY: Final[Mapping[str, Peer]] = {
-    f"{BASELINE}, separate": _MINIMAL,
-    f"{BASELINE}, fused": replace(_MINIMAL, steps=FUSED),
-    "Celery, separate": _TUNED_CELERY,
-    "Celery, fused": replace(_TUNED_CELERY, steps=FUSED),
-    "Dramatiq, separate": _TUNED_DRAMATIQ,
-    "Dramatiq, fused": replace(_TUNED_DRAMATIQ, steps=FUSED),
+    "Celery, separate": _SHORT_TASKS,
+    "Celery, fused": replace(_SHORT_TASKS, steps=("fused",)),
 }
 """Only messages and status writes, without pictures."""
 
@@ -87,7 +55,6 @@ async def running_peer(
     (folder / name).mkdir()
     environment = {
         **CHILD_ENVIRONMENT,
-        **({"BENCH_DURABLE": "yes"} if peer.durable else {}),
         "PYTHONPATH": f"{SOURCE}:{TESTS}",
         "BENCH_SPACE": name,
         "BENCH_AMQP_URL": servers.amqp_url,
@@ -96,7 +63,6 @@ async def running_peer(
         "BENCH_WORK": peer.work,
         "BENCH_STEPS": ",".join(peer.steps),
         "BENCH_PREFETCH": str(peer.prefetch),
-        "dramatiq_queue_prefetch": str(peer.prefetch),
     }
     log = folder / f"{name}.log"
     database = open_database(environment["BENCH_MONGO_URL"])
@@ -109,7 +75,7 @@ async def running_peer(
             for photo_id, path in waiting.items()
         )
         lines = "".join(f"{photo_id} {path}\n" for photo_id, path in waiting.items())
-        await _send(f"bench.peers.{peer.framework}_tasks", lines, environment, log)
+        await _send(lines, environment, log)
         return list(waiting)
 
     async with started(_command(peer, name), environment, log) as process:
@@ -117,14 +83,8 @@ async def running_peer(
 
 
 def _command(peer: Peer, name: str) -> Sequence[str]:
-    module = f"bench.peers.{peer.framework}_tasks"
-    if peer.framework == "aio_pika":
-        return ("-m", module, "work")
-    if peer.framework == "dramatiq":
-        size = ("--processes", str(peer.processes), "--threads", str(peer.threads))
-        return ("-m", "dramatiq", module, *size)
     return (
-        *("-m", "celery", "--app", module, "worker", "--loglevel=warning"),
+        *("-m", "celery", "--app", TASKS, "worker", "--loglevel=warning"),
         f"--hostname={name}@%h",
         f"--concurrency={peer.processes}",
         f"--queues={','.join(f'{name}.{step}' for step in peer.steps)}",
@@ -133,10 +93,10 @@ def _command(peer: Peer, name: str) -> Sequence[str]:
     )
 
 
-async def _send(module: str, lines: str, environment: Mapping[str, str], log: Path) -> None:
+async def _send(lines: str, environment: Mapping[str, str], log: Path) -> None:
     with log.open("ab") as output:
         sender = await asyncio.create_subprocess_exec(
-            *(sys.executable, "-m", module),
+            *(sys.executable, "-m", TASKS),
             env=environment,
             stdin=PIPE,
             stdout=output,

@@ -1,8 +1,7 @@
-"""Do one step of a photo for the tasks of all peers.
+"""Do one step of a photo for Celery's tasks.
 
-BENCH_WORK selects the pictures: those of our own stages (``same``), those of a tutorial (``plain``)
-or none (``nothing``). A step is a stage, or all stages together (``fused``). Status documents are
-as durable as ours.
+BENCH_WORK selects the pictures: those of a tutorial (``plain``) or none (``nothing``). A step is a
+stage, or all stages together (``fused``). Files and status documents are as durable as ours.
 """
 
 import os
@@ -16,8 +15,8 @@ from PIL import Image
 from pymongo import MongoClient
 from pymongo.collection import Collection
 
-from bench import floor, rivals
-from bench.floor import write
+from bench import rivals
+from photo_pipeline.domain.values.pipeline import PIPELINE
 
 LOGO: Final = Image.new("RGBA", (400, 80), (255, 255, 255, 150))
 
@@ -25,7 +24,6 @@ SPACE: Final = os.environ["BENCH_SPACE"]  # prefix of the queue names
 AMQP_URL: Final = os.environ["BENCH_AMQP_URL"]
 WORK: Final = os.environ["BENCH_WORK"]
 STEPS: Final = os.environ["BENCH_STEPS"].split(",")  # each has its own queue
-DURABLE: Final = "BENCH_DURABLE" in os.environ  # quorum queues, publisher confirms, synced files
 
 
 def advance(step: str, photo_id: str, original: str) -> None:
@@ -41,7 +39,7 @@ def make(step: str, photo_id: str, original: str) -> None:
     folder.mkdir(exist_ok=True)
     before = set(folder.iterdir())
     WORKS[WORK][step](Path(original), folder)
-    if DURABLE and (made := set(folder.iterdir()) - before):
+    if made := set(folder.iterdir()) - before:
         _sync([*made, *new_names])
 
 
@@ -53,18 +51,23 @@ def _sync(paths: Iterable[Path]) -> None:
         os.close(descriptor)
 
 
+def _write(pictures: Mapping[str, bytes], folder: Path) -> None:
+    for name, data in pictures.items():
+        (folder / name).write_bytes(data)
+
+
 def _nothing(original: Path, _: Path) -> None:
     original.read_bytes()
 
 
 def _resize(original: Path, folder: Path) -> None:
-    write(rivals.plain_resize(original.read_bytes()), folder)
+    _write(rivals.plain_resize(original.read_bytes()), folder)
 
 
 def _watermark(_: Path, folder: Path) -> None:
     inputs = {name: (folder / name).read_bytes() for name in rivals.WATERMARKED}
     watermarked = rivals.plain_watermark(inputs, LOGO)
-    write({f"{name}-watermarked": data for name, data in watermarked.items()}, folder)
+    _write({f"{name}-watermarked": data for name, data in watermarked.items()}, folder)
 
 
 def _detect(_: Path, folder: Path) -> None:
@@ -72,9 +75,8 @@ def _detect(_: Path, folder: Path) -> None:
 
 
 WORKS: Final[Mapping[str, Mapping[str, Callable[[Path, Path], None]]]] = {
-    "same": {**floor.STEPS, "fused": floor.fused},
     "plain": {"resize": _resize, "watermark": _watermark, "detect": _detect},
-    "nothing": dict.fromkeys([*floor.STEPS, "fused"], _nothing),
+    "nothing": dict.fromkeys([*PIPELINE, "fused"], _nothing),
 }
 
 

@@ -9,7 +9,6 @@ from typing import Any
 import pytest
 from PIL import Image, ImageChops, ImageDraw, ImageOps
 
-from bench.likeness import psnr
 from photo_pipeline.domain.presets.encoding import Encoding
 from photo_pipeline.domain.values.stage import Picture
 from photo_pipeline.errors import FidelityViolationError, PrivacyViolationError
@@ -22,6 +21,7 @@ from photo_pipeline.imaging.watermark import marking
 from photo_pipeline.imaging.watermark.jpeg_splice import McuRows, open_rows, with_rows
 from photo_pipeline.imaging.watermark.marking import MarkedRows, mark_all, mark_rows
 from photo_pipeline.pipeline.stages.watermark import WatermarkParameters, check, looks, watermark
+from support.likeness import psnr
 from support.paths import SAMPLES
 from support.pictures import save
 

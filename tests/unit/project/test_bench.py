@@ -12,9 +12,9 @@ from pytest_aiohttp import AiohttpServer
 from bench import photos
 from bench.load import Load, View
 from bench.rate_curve import match_score
-from bench.report import compared
-from bench.run import conditions
-from bench.table import BLOCKS, PAGES, RESULTS, quality_headlines, with_results
+from bench.report import compared, ratio_in_rounds
+from bench.run import PARTS, conditions
+from bench.table import BLOCKS, PAGES, RESULTS, relative, rounded, with_results
 from bench.turns import ServerTimes, Turn
 from photo_pipeline.imaging.gain_map.picture import read_gain_map
 from support.paths import ROOT
@@ -26,6 +26,7 @@ def test_manual_and_readme_show_the_last_results() -> None:
     results, texts = json.loads(RESULTS.read_text()), [page.read_text() for page in PAGES]
     assert [with_results(text, results) for text in texts] == texts
     assert [name for name in BLOCKS if f"<!--measured:{name}-->" not in "".join(texts)] == []
+    assert list(results) == list(PARTS)
 
 
 def test_idle_load_of_the_servers_is_not_charged_to_photos() -> None:
@@ -36,18 +37,20 @@ def test_idle_load_of_the_servers_is_not_charged_to_photos() -> None:
 
 def test_parts_of_different_runs_name_their_own_conditions() -> None:
     results = json.loads(RESULTS.read_text())
-    results["s3"]["conditions"] = {"date": "2020-01-02", "machine": "another machine", "vnni": True}
+    results["feed"]["conditions"] = conditions("model name\t: Other") | {"date": "2020-01-02"}
     text = " ".join(BLOCKS["conditions"](results).split())
-    assert "`make bench` measured `s3` on 2020-01-02, with another machine, with VNNI." in text
-    assert "its figures" not in text
+    assert "`make bench` measured `feed` on 2020-01-02, with " in text
+    assert "cores (Other, without VNNI)" in text
+    assert "all figures" not in text
 
 
-def test_date_of_a_complete_run_covers_only_its_own_figures() -> None:
+def test_complete_run_has_one_date() -> None:
     results = json.loads(RESULTS.read_text())
     for part in results.values():
-        part["conditions"] = {"date": "2020-01-02", "machine": "one machine", "vnni": True}
-    text = BLOCKS["conditions"](results)
-    assert text.startswith("`make bench` measured its figures on 2020-01-02, with one machine")
+        part["conditions"] = conditions("") | {"date": "2020-01-02"}
+    assert BLOCKS["conditions"](results).startswith(
+        "`make bench` measured all figures on 2020-01-02"
+    )
 
 
 @pytest.mark.parametrize(
@@ -63,14 +66,19 @@ def test_conditions_name_the_kind_of_processor(cpuinfo: str, kind: str) -> None:
     results = json.loads(RESULTS.read_text())
     for part in results.values():
         part["conditions"] = conditions(cpuinfo)
-    assert f", {kind}." in " ".join(BLOCKS["conditions"](results).split())
+    for block in ("conditions", "headlines", "stages"):
+        assert f", {kind}" in " ".join(BLOCKS[block](results).split())
 
 
-def test_headline_for_serving_is_that_of_the_large_library() -> None:
-    results = json.loads(RESULTS.read_text())
-    results["delivery"]["library"] = 5000
-    results["delivery"]["cases"]["library"]["ours"]["cpu_ms"] = 7.5
-    assert "among 5,000 photos | 7.5 ms of CPU |" in BLOCKS["headlines"](results)
+def test_figures_show_no_difference_within_the_noise() -> None:
+    assert [rounded(each) for each in (6.65, 23.07, 207.8, 1234)] == ["6.7", "23", "210", "1,200"]
+    assert {relative(each) for each in (0.85, 1, 1.15)} == {"about the same"}
+    assert [relative(each) for each in (0.47, 1.44, 12.8)] == ["0.5 times", "1.4 times", "13 times"]
+
+
+@pytest.mark.parametrize(("ours", "ratio"), [([20, 20, 20, 30, 5], 2), ([20, 20, 20, 5, 5], 1)])
+def test_rounds_that_disagree_give_no_ranking(ours: list[float], ratio: float) -> None:
+    assert ratio_in_rounds(ours, [10] * 5) == ratio
 
 
 @pytest.mark.slow
@@ -79,22 +87,6 @@ def test_share_of_the_photos_has_a_gain_map(monkeypatch: pytest.MonkeyPatch) -> 
     monkeypatch.setitem(photos.SETS, "S", photos.PhotoSet(120, 80, 85, 3.0))
     made = photos.make_photos("S", 6, hdr_share=0.5)
     assert [read_gain_map(data, 30) is not None for data in made] == [False, True] * 3
-
-
-def test_quality_headlines_copy_recall_and_false_alarms() -> None:
-    page = (
-        "| rules for 57 other things | 7 % of 70 | 8 % of 80 | |\n"
-        "| the same 57 with `parts` | 1 % of 10 | 0.2 % of 2,000; at worst 9 % | 9 % of 90 |\n"
-        "| Text: contact details in 10 fonts | 3 % of 30 | 4 % of 40 | small text |\n"
-        "| mirrored and cropped by 3 to 30 % | 5 % of 50 (1 blocked) | 6 % of 60 | |\n"
-    )
-    rows = quality_headlines(page).splitlines()[2:]
-    assert [row.partition(" | ")[2] for row in rows] == [
-        "7 % of 70 | 8 % of 80 |",
-        "1 % of 10 | 0.2 % of 2,000 |",
-        "3 % of 30 | 4 % of 40 |",
-        "5 % of 50 | 6 % of 60 |",
-    ]
 
 
 @pytest.mark.parametrize("quality", [30, 63, 64, 71, 95])
@@ -134,14 +126,12 @@ async def test_load_fails_on_a_wrong_response(
 
 def test_busy_machine_is_compared_by_cpu_time_and_idle_by_wall_time() -> None:
     turns = {
-        "floor, fused": [Turn(10, 100), Turn(20, 100), Turn(40, 100)],
+        "Celery": [Turn(10, 100), Turn(20, 100), Turn(40, 100)],
         "ours, fused": [Turn(5, 125), Turn(16, 125), Turn(8, 125)],
     }
     quiet, busy = (compared(turns, [0, load, load]) for load in (0.01, 0.5))
-    assert quiet["times_as_fast"]["ours, fused"]["floor, fused"] == 0.5
-    assert quiet["times_the_cpu"]["ours, fused"]["floor, fused"] == 1.25
+    assert quiet["times_the_cpu"]["ours, fused"]["Celery"] == 1.25
     assert quiet["ways"]["ours, fused"]["photos_per_s"] == 8
-    assert busy["ways"]["ours, fused"]["of_floor"] == 0.8
     assert busy["ways"]["ours, fused"]["photos_per_s"] == 16
 
 

@@ -8,9 +8,9 @@ import pytest
 from PIL import Image, ImageStat
 from PIL.JpegImagePlugin import JpegImageFile
 
-from bench.likeness import psnr, ssim
 from photo_pipeline.imaging.decode.jpeg.reduced import load_reduced
 from photo_pipeline.imaging.decode.opening import open_upright
+from support.likeness import psnr, ssim
 from support.paths import SAMPLES
 from support.pictures import save
 

@@ -1,4 +1,4 @@
-"""Let a crowd of listeners connect at once, and measure how long other requests wait meanwhile."""
+"""Kill the API under many streams, and measure how they resume and how long others wait."""
 
 import asyncio
 import json
@@ -17,8 +17,8 @@ import psutil
 import pymongo
 from pymongo import ReturnDocument
 
-from bench.listener_site import FILL_WITHIN_S, PATHS, PHOTO, SETTLE_S, STREAMS, Site
 from bench.processes import cpu_ms, started
+from bench.stream_site import FILL_WITHIN_S, PATHS, PHOTO, SETTLE_S, STREAMS, Site
 from photo_pipeline.domain.messages.bodies import StatusEvent
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.values.status import EventType
@@ -137,10 +137,10 @@ async def _release(
         longest_waits[each["name"]] = max(wait_s, longest_waits[each["name"]])
     connections = sum(each.connections for each in followers) - connections_before
     return {
-        "listeners": len(followers),
+        "clients": len(followers),
         "seconds": round(end - start, 1),
         "cpu_s": round(cpu_s, 1),
-        "peak_mb": round(site.peak_memory_mb()),
+        "idle_mb": round(memory_before_mb),
         "peak_growth_mb": round(site.peak_memory_mb() - memory_before_mb),
         "longest_wait_s": longest_waits,
         "uploads": sum(each["status"] == 202 for each in probed),
@@ -156,14 +156,6 @@ def _broker_connections(site: Site) -> set[int]:
     port = urlsplit(site.environment["PHOTO_AMQP_URL"]).port
     connections = psutil.Process(site.api.process.pid).net_connections("tcp")
     return {each.laddr.port for each in connections if each.raddr and each.raddr.port == port}
-
-
-async def rush(site: Site, count: int) -> dict[str, Any]:
-    """Return the figures of a new API while *count* owners open ``/ws`` at once."""
-    followers = [Follower("owner", number) for number in range(1, count + 1)]
-    is_up = asyncio.Event()
-    async with site.new_api(), _following(site, followers, is_up):
-        return await _release(site, followers, is_up, [1] * count)
 
 
 async def restart(site: Site, count: int) -> dict[str, Any]:

@@ -2,7 +2,7 @@
 
 import asyncio
 import time
-from collections.abc import AsyncIterable, AsyncIterator, Sequence
+from collections.abc import AsyncIterable, AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -15,7 +15,7 @@ import psutil
 import pymongo
 
 from bench import ours
-from bench.processes import SOURCE, Role, cpu_ms, running
+from bench.processes import Role, cpu_ms, running
 from photo_pipeline.api.access.api_keys.keys import digest_of
 from photo_pipeline.api.access.end_users.owner_tokens import TOKEN_PREFIX
 from photo_pipeline.domain.messages.bodies import StatusEvent, status_hint
@@ -31,14 +31,13 @@ PATHS: Final = {
     "websocket": "/ws/{id}",
     "events": "/events/{id}",
     "owner": "/ws?photos=true",
-    "wait": "/status/{id}?wait=45",
 }
-STREAMS: Final = ("websocket", "events", "owner")
+STREAMS: Final = tuple(PATHS)
 PHOTO: Final = SAMPLES / "cat-small.jpg"
 LARGE_PHOTO: Final = (
     SAMPLES / "mountains-orientation-3.jpg"
 )  # it gets every rendition, as a usual photo does
-LANES: Final = 16  # listeners that connect at the same time
+LANES: Final = 16  # clients that connect at the same time
 FILL_WITHIN_S: Final = 300
 SETTLE_S: Final = 3.0
 
@@ -83,9 +82,7 @@ class Site:
         self.example_id = accepted["id"]
         await self.operator.token("example")
         waiting = {"position.stage": "detect"}
-        # Always use our workers: those of another checkout may need another Pillow.
-        environment = self.environment | {"PYTHONPATH": str(SOURCE)}
-        async with running("resize,watermark", environment, self.http):
+        async with running("resize,watermark", self.environment, self.http):
             await until(lambda: self.database["photos"].count_documents(waiting))
         photo = await self.database["photos"].find_one()
         token = await self.database["tokens"].find_one()
@@ -107,20 +104,15 @@ class Site:
             await self.database["owners"].insert_many(profiles)
 
     @asynccontextmanager
-    async def listening(self, kinds: Sequence[str], count: int) -> AsyncIterator[None]:
-        """Keep *count* listeners connected; raise if one ends."""
+    async def streaming(self, count: int) -> AsyncIterator[None]:
+        """Keep *count* streams of all kinds open; raise if one ends."""
         lanes = asyncio.Semaphore(LANES)
         connected = asyncio.Barrier(count + 1)
 
         async def listen(number: int) -> None:
-            kind = kinds[number % len(kinds)]
+            kind = STREAMS[number % len(STREAMS)]
             path = PATHS[kind].format(id=self.photo_ids[number])
             owner = self.owner(number)
-            if kind == "wait":
-                await connected.wait()
-                while await owner.status(path) == 200:
-                    pass
-                raise RuntimeError("a long poll has failed")
             async with AsyncExitStack() as stack:
                 async with lanes:
                     messages = await connect(stack, owner, path)
@@ -130,37 +122,20 @@ class Site:
             raise RuntimeError(f"the stream {path} has ended")
 
         async with asyncio.TaskGroup() as tasks:
-            listeners = [tasks.create_task(listen(number)) for number in range(count)]
+            clients = [tasks.create_task(listen(number)) for number in range(count)]
             await connected.wait()
             await asyncio.sleep(SETTLE_S)
-            # Nothing shows that a long poll has begun to wait, except the end of a later request.
-            await self.owner(0).json(f"/status/{self.photo_ids[0]}")
-            await asyncio.sleep(SETTLE_S)
             yield
-            for listener in listeners:
-                listener.cancel()
+            for client in clients:
+                client.cancel()
         await asyncio.sleep(SETTLE_S)  # until the API has noticed that they have left
 
-    async def usage(self, seconds: float) -> tuple[float, float]:
-        """Return the queries and the API's CPU milliseconds for each second."""
-        queries = await self._queries()
-        cpu = cpu_ms(self.api.pids)
+    async def cpu_ms_per_s(self, seconds: float) -> float:
+        """Return the API's CPU milliseconds for each of the next *seconds*."""
+        before = cpu_ms(self.api.pids)
         start = time.monotonic()
         await asyncio.sleep(seconds)
-        seconds = time.monotonic() - start
-        return (await self._queries() - queries) / seconds, (cpu_ms(self.api.pids) - cpu) / seconds
-
-    async def usage_at_rest(self) -> tuple[float, float]:
-        """Return the ``usage`` of the quietest of some periods; others have leftover work."""
-        periods = [await self.usage(SETTLE_S) for _ in range(3)]
-        return min(periods, key=lambda usage: usage[1])
-
-    async def _queries(self) -> int:
-        totals = (await self.database.client.admin.command("top"))["totals"]
-        prefix = f"{self.database.name}."
-        return sum(
-            each["total"]["count"] for name, each in totals.items() if name.startswith(prefix)
-        )
+        return (cpu_ms(self.api.pids) - before) / (time.monotonic() - start)
 
     async def publish(self, *changes: StatusEvent) -> None:
         """Publish a hint with the properties that a worker gives it."""
@@ -192,15 +167,13 @@ async def connect(stack: AsyncExitStack, caller: Caller, path: str) -> AsyncIter
 
 
 @asynccontextmanager
-async def open_site(
-    name: str, source: Path, servers: EmbeddedServers, folder: Path
-) -> AsyncIterator[Site]:
-    """Prepare a site for the checkout *source*; ``new_api`` then runs its API."""
+async def open_site(servers: EmbeddedServers, folder: Path) -> AsyncIterator[Site]:
+    """Prepare a site; ``new_api`` then runs its API."""
+    name = "streams"
     environment = ours.in_space(servers, folder, name)
     keys_file = folder / name / "keys"
     keys_file.write_text(KEYS, encoding="utf-8")
     environment |= {
-        "PYTHONPATH": str(source),
         "PHOTO_API_KEYS_FILE": str(keys_file),
         "PHOTO_UNDERSTANDING": "off",
     }
