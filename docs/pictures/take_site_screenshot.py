@@ -5,20 +5,19 @@ It starts an example of its own, and needs the packages for development and Chro
 ``.venv/bin/python docs/pictures/take_site_screenshot.py``.
 """
 
-import io
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 from typing import Final
 
-from PIL import Image
 from playwright.sync_api import sync_playwright
-from take_screenshot import CHROMIUM, HERE, WITHIN_MS
+from take_screenshot import CHROMIUM, HERE, WITHIN_MS, save
 
 PORT: Final = 3100
 SERVICE_PORT: Final = 8100
-SIZE: Final = (1280, 560)  # one row of photos, and the top of the next
+SIZE: Final = (1280, 528)  # the first row of photos
+SCALE: Final = 1.5  # sharp on a dense screen
 IS_LOADED: Final = "() => [...document.images].slice(0, 8).every((image) => image.complete)"
 
 
@@ -27,7 +26,9 @@ def take() -> bytes:
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=CHROMIUM, args=["--no-sandbox"])
         width, height = SIZE
-        page = browser.new_page(viewport={"width": width, "height": height})
+        page = browser.new_page(
+            viewport={"width": width, "height": height}, device_scale_factor=SCALE
+        )
         page.goto(f"http://localhost:{PORT}")
         page.wait_for_function(IS_LOADED, timeout=WITHIN_MS)
         return page.screenshot()
@@ -45,7 +46,7 @@ def main(target: Path) -> None:
                 picture = take()
             finally:
                 example.terminate()
-    Image.open(io.BytesIO(picture)).convert("RGB").save(target, quality=80, method=6)
+    save(picture, target)
 
 
 if __name__ == "__main__":
