@@ -22,9 +22,12 @@ def test_named_queues_are_quorum_queues() -> None:
     assert {f"{delays_s[0]:g}", f"{delays_s[-1] / 60:g}"} <= set(re.findall(r"\d+", text))
 
 
-def test_commands_that_follow_results_are_those_of_the_quickstart() -> None:
-    _, websocket, listener = blocks("sh", section(README, "The pipeline"))
-    assert {websocket, listener} <= set(blocks("sh", page("start/quickstart")))
+def test_commands_for_results_and_retries_are_those_of_the_quickstart() -> None:
+    _, *shown = blocks("sh", section(README, "The pipeline"))
+    commands = "".join(shown).splitlines()
+    tested = "".join(blocks("sh", page("start/quickstart"))).splitlines()
+    assert len(commands) == 4
+    assert set(commands) <= set(tested)
 
 
 def test_compose_has_the_scaled_stage_and_the_management_user() -> None:
