@@ -49,7 +49,7 @@ class ResizeParameters(Parameters, frozen=True):
     0.5 looks natural, and 1 is strong. See docs/reference/presets.md."""
     delivery: bool = Field(default=False, exclude_if=is_empty)
     """Adds the rendition `delivery`, for download links: the photo at its full size, with only the
-    metadata that renditions keep. It is never public. See docs/reference/presets.md."""
+    metadata that renditions keep. It is never public. See docs/reference/shares.md."""
     metadata: MetadataParameters = MetadataParameters()
     """Which metadata the renditions keep."""
     focal_point: tuple[Fraction, Fraction] | None = None
