@@ -76,11 +76,12 @@ class RetryableError(PhotoPipelineError, own_code=False):
 
 
 class StoreUnavailableError(RetryableError):
-    """The database is unavailable.
+    """The database is unavailable, or a migration that the request needs is not finished.
 
     ``in_doubt`` means that MongoDB may have executed the operation, or may still execute it.
 
-    Remedy: Check MongoDB if the error persists. Clients retry after `Retry-After`.
+    Remedy: Check MongoDB if the error persists; a migration needs the role `reconcile`. Clients
+    retry after `Retry-After`.
     """
 
     def __init__(self, *args: object, in_doubt: bool = True) -> None:
@@ -256,7 +257,7 @@ class SearchUnavailableError(RetryableError):
     """The role search is not running, or a search lacks its model or its index.
 
     Remedy: `detail` says what is missing. Run the role, and check `PHOTO_UNDERSTANDING` and
-    `PHOTO_SEARCH_URL`. For `filename`, wait until `reconcile` has indexed all photos.
+    `PHOTO_SEARCH_URL`.
     """
 
 

@@ -16,7 +16,13 @@ from photo_pipeline.domain.values.moderation import BY_A_PERSON, WAITING, Gate, 
 from photo_pipeline.domain.values.pipeline import PIPELINE
 from photo_pipeline.domain.values.search.terms import IndexedFacts, bands
 from photo_pipeline.domain.values.status import EventType, PhotoStatus, ReportKind, StageStatus
+from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database, Document
+from photo_pipeline.storage.mongo.migration_guard import (
+    END,
+    WITH_UNCHECKED_TEXTS,
+    WITHOUT_PUBLICATION,
+)
 from photo_pipeline.storage.mongo.photo_changes import search_fields, short_sort_key
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.queries.photo_indexes import SHORT_SORT_KEY
@@ -95,6 +101,8 @@ async def fill(
     with pymongo.timeout(FILLED_WITHIN_S):
         while some := list(islice(documents, BATCH_SIZE)):
             await collection.insert_many(some, ordered=False)
+    for old in (WITHOUT_PUBLICATION, WITH_UNCHECKED_TEXTS):  # as ``reconcile`` does on a new site
+        await MongoBookmark(database, old.name).advance(None, END)
     return Photo.model_validate(await collection.find_one({"sha256": SAME}))
 
 

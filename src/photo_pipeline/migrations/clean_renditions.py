@@ -47,6 +47,7 @@ from photo_pipeline.storage.mongo.client import (
 )
 from photo_pipeline.storage.mongo.events.purges import purge_fields
 from photo_pipeline.storage.mongo.long_values import LongValues
+from photo_pipeline.storage.mongo.migration_guard import OldDocuments
 from photo_pipeline.storage.mongo.photo_changes import changed_keys
 from photo_pipeline.storage.mongo.queries.paging import read_pages
 from photo_pipeline.storage.mongo.queries.recent_changes import BY_CHANGE
@@ -80,14 +81,15 @@ def _old_form(path: str) -> Document:
 
 
 _JOBS: Final = MigrationScan(
-    name="clean renditions in jobs",
-    collection="jobs",
-    query={"plan": {"$ne": None}},
+    old=OldDocuments(
+        name="clean renditions in jobs", collection="jobs", query={"plan": {"$ne": None}}
+    ),
     fields=_FIELDS,
 )
 _PHOTOS: Final = MigrationScan(
-    name="clean renditions",
-    query={"$or": [_old_form(path) for path in _PATHS_IN_PHOTOS]},
+    old=OldDocuments(
+        name="clean renditions", query={"$or": [_old_form(path) for path in _PATHS_IN_PHOTOS]}
+    ),
     fields=_FIELDS,
 )
 SCANS: Final = (_JOBS, _PHOTOS)  # jobs come first, because they give their presets to photos
@@ -133,7 +135,7 @@ class CleanRenditionsMigration:
             changed += await scan.run(self._database, migrate, asyncio.Event())
         changed += await self._migrate_changed_photos()
         if changed:
-            log.info("migration.done", migration=_PHOTOS.name, documents=changed)
+            log.info("migration.done", migration=_PHOTOS.old.name, documents=changed)
 
     async def _migrate_changed_photos(self) -> int:
         started_at = utc_now()
@@ -152,7 +154,7 @@ class CleanRenditionsMigration:
         changed = 0
         for document in documents:
             try:
-                changed += await self._migrate(database[scan.collection], document)
+                changed += await self._migrate(database[scan.old.collection], document)
             except ValidationError as error:
                 log.error("migration.unreadable", id=document["_id"], error=str(error))
         return changed

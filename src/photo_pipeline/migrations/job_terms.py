@@ -15,6 +15,7 @@ from typing import Final
 from photo_pipeline.domain.rules.removal.erasure import ERASED, is_harmless_term
 from photo_pipeline.migrations.scan import Migration
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
+from photo_pipeline.storage.mongo.migration_guard import OldDocuments
 from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
 
 _USUAL_SPELLING: Final = re.compile(
@@ -39,9 +40,7 @@ def _has_left_terms(job: Document) -> bool:
 
 
 MIGRATION: Final = Migration(
-    name="terms of jobs",
-    collection="jobs",
-    query={"terms_hash": None},
+    old=OldDocuments(name="terms of jobs", collection="jobs", query={"terms_hash": None}),
     fields=["photos", "ambiguous_words"],
     migrate=_erase_left_terms,
 )

@@ -20,21 +20,22 @@ from photo_pipeline.domain.values.texts.fields import TextLayers
 from photo_pipeline.domain.values.texts.licence import LICENCE, WEB_STATEMENT
 from photo_pipeline.migrations.scan import Migration
 from photo_pipeline.storage.mongo.client import Database, Document, find_all, mongo_errors
+from photo_pipeline.storage.mongo.migration_guard import WITH_UNCHECKED_TEXTS
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import update_even_in_trash
 
 log = structlog.get_logger()
 
-_NOT_DELETED: Final[Document] = {"status": {"$ne": PhotoStatus.DELETED}}
-_UNEXAMINED: Final[Document] = {
-    "unchecked_texts": None,
-    "$or": [_NOT_DELETED, {"trash": {"$ne": None}}],
+_WITHOUT_DETAILS: Final[Document] = {
+    "status": {"$ne": PhotoStatus.DELETED},
+    "details": None,
+    "texts": {"$in": [None, {}]},
 }
-_WITHOUT_DETAILS: Final[Document] = {**_NOT_DELETED, "details": None, "texts": {"$in": [None, {}]}}
 
 
 async def _migrate(database: Database, documents: Sequence[Document]) -> int:
-    unexamined = {"_id": {"$in": [document["_id"] for document in documents]}, **_UNEXAMINED}
+    photo_ids = [document["_id"] for document in documents]
+    unexamined = {"_id": {"$in": photo_ids}, **WITH_UNCHECKED_TEXTS.query}
     with mongo_errors():  # one update is enough for most photos
         await database["photos"].update_many(
             unexamined | _WITHOUT_DETAILS, {"$set": {"unchecked_texts": []}}
@@ -91,4 +92,4 @@ def _has_approved_texts(photo: Photo) -> bool:
     return types[-1:] == [EventType.PHOTO_APPROVED]
 
 
-MIGRATION: Final = Migration(name="licences", query=_UNEXAMINED, fields=["_id"], migrate=_migrate)
+MIGRATION: Final = Migration(old=WITH_UNCHECKED_TEXTS, fields=["_id"], migrate=_migrate)

@@ -10,10 +10,9 @@ from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.publication import PUBLISHED_AT, may_have_been_public
 from photo_pipeline.migrations.scan import Migration
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
+from photo_pipeline.storage.mongo.migration_guard import WITHOUT_PUBLICATION
 
 log = structlog.get_logger()
-
-_UNTRACKED: Final[Document] = {"tracks_publication": None, PUBLISHED_AT: None}
 
 
 async def _migrate(database: Database, documents: Sequence[Document]) -> int:
@@ -33,11 +32,9 @@ async def _migrate(database: Database, documents: Sequence[Document]) -> int:
 
 async def _set(database: Database, photo_ids: Sequence[str], fields: Document) -> None:
     """Skip a photo that a change has published meanwhile, and so has given its time."""
-    matching = {"_id": {"$in": photo_ids}, **_UNTRACKED}
+    matching = {"_id": {"$in": photo_ids}, **WITHOUT_PUBLICATION.query}
     with mongo_errors():
         await database["photos"].update_many(matching, [{"$set": fields}])
 
 
-MIGRATION: Final = Migration(
-    name="times of publication", query=_UNTRACKED, fields=None, migrate=_migrate
-)
+MIGRATION: Final = Migration(old=WITHOUT_PUBLICATION, fields=None, migrate=_migrate)

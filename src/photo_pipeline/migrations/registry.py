@@ -14,6 +14,7 @@ from photo_pipeline.migrations import (
 from photo_pipeline.migrations.scan import Migration
 from photo_pipeline.runtime.periodic import PeriodicTask
 from photo_pipeline.storage.mongo.client import Database, find_one
+from photo_pipeline.storage.mongo.migration_guard import INDEXES, SEARCH_KEYS
 from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 
@@ -31,11 +32,11 @@ INTERVAL_S: Final = 15.0  # how soon a migration resumes after an outage or a re
 def migration_tasks(database: Database) -> list[PeriodicTask]:
     """Return the periodic tasks that run the migrations in ``reconcile``."""
     tasks = [
-        PeriodicTask(each.name, INTERVAL_S, partial(each.run, database, each.migrate))
+        PeriodicTask(each.old.name, INTERVAL_S, partial(each.run, database, each.migrate))
         for each in MIGRATIONS
     ]
     renew_keys = search_keys.reindex_task(MongoSearchKeys(database))
-    return [*tasks, PeriodicTask(search_keys.NAME, search_keys.INTERVAL_S, renew_keys)]
+    return [*tasks, PeriodicTask(SEARCH_KEYS, search_keys.INTERVAL_S, renew_keys)]
 
 
 async def unfinished_migrations(database: Database) -> list[str]:
@@ -43,9 +44,9 @@ async def unfinished_migrations(database: Database) -> list[str]:
     if await find_one(database["photos"], {}, ["_id"]) is None:
         return []
     scans = (*MIGRATIONS, *clean_renditions.SCANS)
-    names = [scan.name for scan in scans if not await scan.has_ended(database)]
-    if not await MongoSearchKeys(database).is_complete():  # an index finds the outdated photos
-        names.append(search_keys.NAME)
+    names = [scan.old.name for scan in scans if not await scan.has_ended(database)]
     if not await UploadOrder(database).is_complete():
-        names.append("indexes")
+        names.append(INDEXES)  # without them, a look at the search keys could read all photos
+    elif not await MongoSearchKeys(database).is_complete():
+        names.append(SEARCH_KEYS)
     return names

@@ -12,11 +12,11 @@ from typing import Final
 from photo_pipeline.runtime.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database, Document, find_all
+from photo_pipeline.storage.mongo.migration_guard import END, OldDocuments
 
 PAGE_SIZE: Final = 500
 PAUSE_S: Final = 0.025  # after each page, so that MongoDB has time for requests
 
-_END: Final = "end"
 _BY_ID: Final = [("_id", 1)]
 
 type MigratePage = Callable[[Database, Sequence[Document]], Awaitable[int]]
@@ -29,28 +29,25 @@ documents meanwhile, so an update must expect the values on which it depends.
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class MigrationScan:
-    """One pass over the documents that match ``query``. Its progress is stored under ``name``."""
+    """One pass over the ``old`` documents."""
 
-    name: str
-    collection: str = "photos"
-    query: Document
+    old: OldDocuments
     fields: Sequence[str] | None  # None reads whole documents
 
     async def has_ended(self, database: Database) -> bool:
-        return bool(await MongoBookmark(database, self.name).position() == _END)
+        return bool(await MongoBookmark(database, self.old.name).position() == END)
 
     async def run(self, database: Database, migrate: MigratePage, stop: asyncio.Event) -> int:
         """Migrate the remaining documents; return how many have changed."""
-        bookmark = MongoBookmark(database, self.name)
+        bookmark = MongoBookmark(database, self.old.name)
+        collection = database[self.old.collection]
         changed = 0
-        while (after := await bookmark.position()) != _END:
+        while (after := await bookmark.position()) != END:
             following = {} if after is None else {"_id": {"$gt": after}}
-            page = await find_all(
-                database[self.collection], following, ["_id"], sort=_BY_ID, limit=PAGE_SIZE
-            )
+            page = await find_all(collection, following, ["_id"], sort=_BY_ID, limit=PAGE_SIZE)
             changed += await self.migrate_among(page, database, migrate)
             is_last_page = len(page) < PAGE_SIZE
-            await bookmark.advance(after, _END if is_last_page else page[-1]["_id"])
+            await bookmark.advance(after, END if is_last_page else page[-1]["_id"])
             if is_last_page or await wait_for_stop(stop, PAUSE_S):
                 break
         return changed
@@ -62,10 +59,9 @@ class MigrationScan:
 
         Few documents may match, so one query for all of them could exceed its time limit.
         """
-        in_page = {"_id": {"$in": [document["_id"] for document in page]}}
-        documents = await find_all(
-            database[self.collection], in_page | self.query, self.fields, sort=_BY_ID, hint=_BY_ID
-        )
+        query = {"_id": {"$in": [document["_id"] for document in page]}, **self.old.query}
+        collection = database[self.old.collection]
+        documents = await find_all(collection, query, self.fields, sort=_BY_ID, hint=_BY_ID)
         return await migrate(database, documents) if documents else 0
 
 

@@ -9,9 +9,8 @@ from photo_pipeline.domain.values.search.label_rules import allowed_labels
 from photo_pipeline.runtime.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 
-NAME: Final = "search keys"
 INTERVAL_S: Final = 5.0
-"""The interval is short, because jobs start slowly while any photo has outdated search keys. A
+"""The interval is short, because some searches are refused while a photo has outdated keys. A
 round that finds nothing costs only three lookups."""
 PAUSE_S: Final = 0.05
 """Pausing after each batch leaves MongoDB time for uploads. A million photos take half an hour."""

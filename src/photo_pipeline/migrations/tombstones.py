@@ -7,6 +7,7 @@ from photo_pipeline.domain.rules.changes import NO_TEXTS
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.migrations.scan import Migration
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
+from photo_pipeline.storage.mongo.migration_guard import OldDocuments
 from photo_pipeline.storage.mongo.photo_changes import changed_keys
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 
@@ -33,8 +34,7 @@ async def remove_vectors(deleted: Sequence[str], photos: MongoPhotos) -> int:
 
 
 MIGRATION: Final = Migration(
-    name="tombstones",
-    query={"status": PhotoStatus.DELETED, "trash": None},
+    old=OldDocuments(name="tombstones", query={"status": PhotoStatus.DELETED, "trash": None}),
     fields=list(NO_TEXTS),
     migrate=_clean,
 )

@@ -28,8 +28,9 @@ async def test_an_owners_rare_label_reads_only_its_photos(database: Database) ->
     photos = MongoPhotos(database)
     await photos.ensure_indexes()
     labels = ["zebra", *["cat"] * MANY]
+    photo = {"owner": "ada", "status": "done", "found_by": [{"keys": [""]}]}
     await database["photos"].insert_many(
-        {"_id": str(number), "owner": "ada", "status": "done", "found": {"tags": [label]}}
+        {"_id": str(number), **photo, "found": {"tags": [label]}}
         for number, label in enumerate(labels)
     )
     assert await photos.counts.by_tag("ze", owners=("ada",)) == {"zebra": 1}

@@ -18,7 +18,7 @@ from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.embedded.servers import EmbeddedServers
-from photo_pipeline.errors import InvalidRequestError
+from photo_pipeline.errors import InvalidRequestError, StoreUnavailableError
 from photo_pipeline.migrations.search_keys import reindex_task
 from photo_pipeline.runtime.settings import read_settings
 from photo_pipeline.storage.mongo.client import Database, open_database
@@ -125,6 +125,11 @@ async def test_job_selects_exactly_its_photos(library: Library, keys: str) -> No
     elif keys == "none":
         fields = dict.fromkeys(("found_by", "short_place", "preset.version"), "")
         await library.database["photos"].update_many({}, {"$unset": fields})
+    if keys != "current":
+        for terms, _ in SELECTED:
+            with pytest.raises(StoreUnavailableError, match="search keys"):
+                await library.to_delete(terms)
+        await reindex_task(MongoSearchKeys(library.database))(asyncio.Event())
     for terms, names in SELECTED:
         assert sorted(await library.to_delete(terms)) == sorted(ids[n] for n in names), terms
 
@@ -154,15 +159,12 @@ EXCLUDED = {
 }
 
 
-@pytest.mark.parametrize("keys", ["current", "earlier"])
-async def test_deletion_spares_excluded_photos(library: Library, keys: str) -> None:
+async def test_deletion_spares_excluded_photos(library: Library) -> None:
     ids = {
         name: (await library.add("a.jpg", folder="Regatta", **fields)).id
         for name, fields in REGATTA.items()
     }
     await library.add("other.jpg")
-    if keys == "earlier":
-        await library.index_as_before(*SOURCES)
     for words, names in EXCLUDED.items():
         deleted = await library.to_delete({"q": f"regatta {words}"})
         assert {name for name in ids if ids[name] not in deleted} == set(names.split()), words
@@ -211,7 +213,6 @@ async def test_job_selects_its_photos_before_indexes_exist(database: Database) -
     library = Library(database, MongoPhotos(database))
     much = await library.add("much", metadata=MUCH)
     await library.add("other")
-    await library.index_as_before(*SOURCES)
     assert await library.to_delete({"metadata.owner": "ada"}) == [much.id]
 
 
@@ -244,7 +245,6 @@ async def test_reconcile_reindexes_photos_regardless_of_their_age(library: Libra
     for sources in (SOURCES, ["metadata"], ["folder"]):
         await library.index_as_before(*sources)
         assert not await keys.is_complete()
-        assert await library.photos.page(selection, 10) == []
         await renew(asyncio.Event())
         assert await keys.is_complete()
         assert [each.id for each in await library.photos.page(selection, 10)] == [photo.id]

@@ -20,6 +20,7 @@ from photo_pipeline.domain.rules.index_keys import (
 from photo_pipeline.domain.rules.runs.reprocessing import rerun
 from photo_pipeline.domain.values.search.words import split_words
 from photo_pipeline.domain.values.status import NOT_DELETED, PhotoStatus
+from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.storage.mongo import search_keys
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
@@ -244,7 +245,8 @@ async def test_reindexing_withholds_the_labels_of_an_earlier_release(database: D
     as_released = {"found.tags": tags, f"found_by.{SOURCES.index('found')}.keys": ["!98", *tags]}
     for _ in range(2):  # an old worker may store its results again after the reindexing
         await database["photos"].update_one({"_id": photo.id}, {"$set": as_released})
-        assert await find(photos, any_tag="diaper") == ["1.jpg"]
+        with pytest.raises(StoreUnavailableError):
+            await find(MongoPhotos(database), any_tag="person")
         assert [await keys.add_missing(), await keys.add_missing()] == [1, 0]
         assert await find(photos, "diap") == await find(photos, any_tag="diaper") == []
         assert await find(photos, "crib person nappy", any_tag="person") == ["1.jpg"]
@@ -296,7 +298,7 @@ async def test_text_in_the_picture_is_found_unless_it_is_ignored(photos: MongoPh
     assert await find(photos, "jpg", excluded=(("4711",),), picture_text=False) == []
 
 
-async def test_text_in_the_picture_is_selected_before_and_after_reindexing(
+async def test_text_in_the_picture_is_selected_after_reindexing(
     database: Database,
 ) -> None:
     photos = MongoPhotos(database)
@@ -304,8 +306,8 @@ async def test_text_in_the_picture_is_selected_before_and_after_reindexing(
     photo = await insert(photos, "a.jpg")
     await done(photos, photo, DETECT, {"text": [{"text": "4711"}], "tags": []})
     await database["photos"].update_many({}, {"$unset": {"found_by": ""}})
+    await MongoSearchKeys(database).add_missing()
     for picture_text, expected in ((True, [photo.id]), (False, [])):
         selection = Selection(statuses=NOT_DELETED, words=("4711",), picture_text=picture_text)
         assert [each async for some in photos.ids(selection) for each in some] == expected
-    await MongoSearchKeys(database).add_missing()
     assert await find(photos, "4711") == ["a.jpg"]

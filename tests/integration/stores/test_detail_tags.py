@@ -44,16 +44,11 @@ async def test_deletion_ignores_detail_tags(database: Database) -> None:
     async def names(chunks: AsyncIterator[Sequence[str]]) -> set[str]:
         return {names_by_id[photo_id] async for chunk in chunks for photo_id in chunk}
 
-    async def check_library() -> None:
-        for terms, expected in DELETED:
-            selected = choose_photos(PhotoChoice.parse(terms, services), services, deleting=True)
-            assert await names(selected) == expected, terms
-        selected = choose_photos(PhotoChoice.parse({"q": "window"}, services), services)
-        assert len(await names(selected)) == len(names_by_id)
-
-    await check_library()
-    await database["photos"].update_many({}, {"$unset": {"found_by": ""}})
-    await check_library()
+    for terms, expected in DELETED:
+        selected = choose_photos(PhotoChoice.parse(terms, services), services, deleting=True)
+        assert await names(selected) == expected, terms
+    selected = choose_photos(PhotoChoice.parse({"q": "window"}, services), services)
+    assert len(await names(selected)) == len(names_by_id)
 
     for photo_id in names_by_id:
         await mark_deleted(photos, photo_id, trash=new_trash(3600))

@@ -10,13 +10,16 @@ from photo_pipeline.migrations import scan
 from photo_pipeline.migrations.registry import MIGRATIONS, migration_tasks, unfinished_migrations
 from photo_pipeline.migrations.scan import MigrationScan
 from photo_pipeline.storage.mongo.client import Database, Document
+from photo_pipeline.storage.mongo.migration_guard import OldDocuments
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from support.pipeline import make_photo
 from support.servers.shared_database import empty_database
 
 pytestmark = pytest.mark.mongodb
 
-OLD_JOBS = MigrationScan(name="old jobs", collection="jobs", query={"old": True}, fields=[])
+OLD_JOBS = MigrationScan(
+    old=OldDocuments(name="old jobs", collection="jobs", query={"old": True}), fields=[]
+)
 
 
 class Recorder:
@@ -86,8 +89,9 @@ async def test_backup_that_is_restored_meanwhile_brings_its_own_progress(
 
 async def test_each_migration_has_its_own_progress(database: Database) -> None:
     await migrated_ids(database)
-    assert not await replace(OLD_JOBS, name="other").has_ended(database)
-    assert len({each.name for each in MIGRATIONS}) == len(MIGRATIONS)
+    other = replace(OLD_JOBS, old=replace(OLD_JOBS.old, name="other"))
+    assert not await other.has_ended(database)
+    assert len({each.old.name for each in MIGRATIONS}) == len(MIGRATIONS)
 
 
 async def test_migrations_are_unfinished_until_their_role_has_run_them() -> None:

@@ -38,10 +38,10 @@ async def test_released_photos(release: Path) -> None:
     for name in named.keys() - GONE:
         photo = await photos.get(named[name]["id"])
         assert photo.published_at == (None if name in NEVER_PUBLIC else photo.created_at), name
-    assert await database["photos"].distinct("_id", MIGRATION.query) == ["unreadable"]
+    assert await database["photos"].distinct("_id", MIGRATION.old.query) == ["unreadable"]
 
 
 async def test_new_photo_is_left_alone() -> None:
     database = empty_database()
     await MongoPhotos(database).insert(make_photo())
-    assert await database["photos"].count_documents(MIGRATION.query) == 0
+    assert await database["photos"].count_documents(MIGRATION.old.query) == 0

@@ -8,9 +8,9 @@ from photo_pipeline.domain.values.status import NOT_DELETED
 from photo_pipeline.errors import StoreUnavailableError
 from photo_pipeline.migrations.registry import unfinished_migrations
 from photo_pipeline.storage import estimates
+from photo_pipeline.storage.mongo import migration_guard
 from photo_pipeline.storage.mongo.client import Database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
-from photo_pipeline.storage.mongo.queries import upload_order
 from photo_pipeline.storage.mongo.queries.photo_indexes import SHORT_SORT_KEY
 from photo_pipeline.storage.photos import Selection
 from support.pipeline import make_photo
@@ -88,7 +88,7 @@ async def test_large_library_refuses_lists_until_it_has_the_sort_keys(
 async def test_running_process_notices_a_restored_backup(
     database: Database, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(upload_order, "CHECK_INTERVAL_S", 0)
+    monkeypatch.setattr(migration_guard, "CHECK_INTERVAL_S", 0)
     photos = MongoPhotos(database)
     assert await listed(photos) == []
     ids = await store_without_sort_keys(database)

@@ -37,14 +37,24 @@ WORD_SOURCES: Final = frozenset(
     | {"metadata", "found", "title", "creator", "details"}
 )
 """``q`` searches the words of these sources."""
-UNCHANGED_SOURCES: Final = frozenset({PRESET, "batch"})
-"""The keys of these sources are the same in every KEYS_VERSION."""
 
-_KEYS_REVISION: Final = 5
-"""Raise this whenever the keys of a photo change. ``reconcile`` then renews the stored keys."""
-KEYS_VERSION: Final = f"!{100 - _KEYS_REVISION}"
-"""The first key of each source that has keys. It sorts before every word and every earlier version,
-so a list that begins with a greater key is outdated."""
+KEYS_REVISION: Final = 5
+"""Raise this whenever the keys of a photo change, and make it the ``since`` of the terms that the
+change affects. ``reconcile`` then renews the stored keys."""
+BASIC_REVISION: Final = 3
+"""Since this revision, words, tags and most exact values have their present form."""
+
+
+def keys_version(revision: int) -> str:
+    """Return the first key of each source that has keys.
+
+    It sorts before every word and every earlier version, so a list that begins with a greater key
+    is older.
+    """
+    return f"!{100 - revision}"
+
+
+KEYS_VERSION: Final = keys_version(KEYS_REVISION)
 
 HIDDEN_NAME: Final = "?"
 """The key of covered and blurred photos, whose file names guests do not see."""
@@ -66,6 +76,7 @@ class ExactKey:
     spelling: Callable[[Any], str] = str  # values with the same spelling are equal
     values: Callable[[Any], Iterable[Any]] = lambda stored: [stored]  # those in the source
     text: str | None = None  # visitors find only the photos of which they may read this text
+    since: int = BASIC_REVISION  # the term is refused while a photo has keys of an earlier revision
 
     def __call__(self, value: Any) -> str:
         key = self.prefix + self.spelling(value)
@@ -156,9 +167,10 @@ def _metadata_values(value: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[s
 folder_key: Final = ExactKey("folder", "/", fold, with_parents)
 batch_key: Final = ExactKey("batch", "@")
 creator_key: Final = ExactKey("creator", "%", _caseless_line, _creator_names, text="creator")
-filename_key: Final = ExactKey("filename", "&", _caseless, _unless_erased, text="filename")
-_KEYWORD_KEY: Final = ExactKey("keywords", "+", _caseless_line, list, text="keywords")
-_LICENCE_KEY: Final = ExactKey("details", "<", canonical_licence, _licences, text=LICENCE)
+filename_key: Final = ExactKey("filename", "&", _caseless, _unless_erased, text="filename", since=4)
+_KEYWORD_KEY: Final = ExactKey("keywords", "+", _caseless_line, list, text="keywords", since=4)
+_LICENCE_KEY: Final = ExactKey("details", "<", canonical_licence, _licences, text=LICENCE, since=5)
+_ORIENTATION_KEY: Final = ExactKey(SIZE, "^", str, _orientations, since=5)
 _PRESET_KEY: Final = ExactKey(PRESET, "#", values=_preset_names)
 _METADATA_KEY: Final = ExactKey("metadata", "=", "\0".join, _metadata_values)
 
@@ -168,11 +180,11 @@ TERMS: Final[Mapping[str, SearchTerm]] = {
     "creator": SearchTerm(creator_key, Audience.ALL),
     "keyword": SearchTerm(_KEYWORD_KEY, Audience.ALL),
     "filename": SearchTerm(filename_key, Audience.GUESTS, at_upload=True),
-    "rating": SearchTerm(ExactKey(RATING, "*"), harmless=True),
+    "rating": SearchTerm(ExactKey(RATING, "*", since=4), harmless=True),
     "batch": SearchTerm(batch_key, trash=True, at_upload=True),
     "metadata": SearchTerm(_METADATA_KEY),
     "licence": SearchTerm(_LICENCE_KEY, Audience.ALL),
-    "orientation": SearchTerm(ExactKey(SIZE, "^", str, _orientations), Audience.ALL, harmless=True),
+    "orientation": SearchTerm(_ORIENTATION_KEY, Audience.ALL, harmless=True),
     "former_sha256": SearchTerm(ExactKey("former_checksums", ":", str.lower, list), trash=True),
     "q": SearchTerm(audience=Audience.ALL),
     "owner": SearchTerm(audience=Audience.ALL, trash=True),
@@ -264,12 +276,12 @@ def _searched_text(source: str, value: Any) -> str:
             return str(value) if source in WORD_SOURCES else ""
 
 
-def source_of(key: str) -> str:
-    return _BY_PREFIX[key[0]].source
+def exact_key_of(key: str) -> ExactKey:
+    return _BY_PREFIX[key[0]]
 
 
 def text_of(key: str) -> str | None:
-    return _BY_PREFIX[key[0]].text
+    return exact_key_of(key).text
 
 
 def picture_key(word: str) -> str:

@@ -15,14 +15,23 @@ from pymongo import ASCENDING, UpdateOne
 
 from photo_pipeline.domain.photo import DETECT
 from photo_pipeline.domain.presets.preset import Preset
-from photo_pipeline.domain.rules.index_keys import PRESET, SOURCES, keys_of, source_fields
+from photo_pipeline.domain.rules.index_keys import (
+    KEYS_REVISION,
+    PRESET,
+    SOURCES,
+    keys_of,
+    keys_version,
+    source_fields,
+)
 from photo_pipeline.domain.values.search.label_rules import allowed_labels
+from photo_pipeline.domain.values.search.published_order import EPOCH
 from photo_pipeline.domain.values.search.terms import IndexedFacts
 from photo_pipeline.errors import IndexMissingError
 from photo_pipeline.storage.mongo.client import (
     Database,
     Document,
     find_all,
+    find_one,
     mongo_errors,
     update_one,
 )
@@ -31,6 +40,7 @@ from photo_pipeline.storage.mongo.photo_changes import search_fields
 from photo_pipeline.storage.mongo.queries.paging import read_pages
 from photo_pipeline.storage.mongo.queries.photo_indexes import (
     BY_KEY,
+    KEYS,
     NAME_KEY,
     OLD_KEYS,
     WITH_OLD_KEYS,
@@ -60,16 +70,20 @@ class MongoSearchKeys:
         self._installation = database["installation"]
         self._long_values = LongValues(database)
 
-    async def is_complete(self, *, any_version: bool = False) -> bool:
-        """Return whether all photos are known to have current keys, or keys of *any_version*."""
-        if await self._may_exist(WITHOUT_KEYS, BY_KEY):
+    async def is_complete(self, revision: int = KEYS_REVISION) -> bool:
+        """Return whether all photos have keys of *revision*, or of a later one."""
+        earlier = [keys_version(each) for each in range(1, revision)]
+        if await find_one(self._collection, {KEYS: {"$in": [None, *earlier]}}, ["_id"]):
             return False
-        return any_version or not await self._may_exist(WITH_OLD_KEYS, OLD_KEYS)
-
-    async def _may_exist(self, query: Document, index: str) -> bool:
-        """Return whether a photo matches *query*; also True while *index* is not built."""
-        documents = await self._find(query, index, limit=1)
-        return documents is None or len(documents) > 0
+        # The very first keys have no version, so no index tells them from other outdated keys.
+        # But they belong to the oldest photos, with which the index OLD_KEYS begins.
+        oldest_if_earlier: list[Document] = [
+            {"$match": {**WITH_OLD_KEYS, "created_at": {"$gte": EPOCH}}},
+            {"$limit": 1},
+            {"$match": {f"{KEYS}.0": {"$gt": keys_version(revision)}}},
+        ]
+        with mongo_errors():
+            return not await self._collection.aggregate(oldest_if_earlier).to_list(1)
 
     async def compute(self, documents: Sequence[Document], *, unlimited: bool) -> list[set[str]]:
         """Compute the current search keys of each of *documents*, without storing them."""
@@ -78,10 +92,10 @@ class MongoSearchKeys:
 
     async def add_missing(self) -> int:
         """Update at most BATCH_SIZE photos with missing or outdated keys; return their number."""
-        documents = await self._find(WITHOUT_KEYS, BY_KEY, BATCH_SIZE)
+        documents = await self._find(WITHOUT_KEYS, BY_KEY)
         if not documents:
-            documents = await self._find(WITH_OLD_KEYS, OLD_KEYS, BATCH_SIZE)
-        return await self._correct(documents or [])
+            documents = await self._find(WITH_OLD_KEYS, OLD_KEYS)
+        return await self._correct(documents)
 
     async def correct_since(self, since: datetime) -> int:
         """Correct the keys of photos that have changed since *since*; return their number."""
@@ -115,11 +129,11 @@ class MongoSearchKeys:
             log.info("labels.reindexed", allowed=len(labels))
         return corrected
 
-    async def _find(self, query: Document, index: str, limit: int) -> list[Document] | None:
-        """Return some documents, or None if *index* is not built: a scan would take too long."""
+    async def _find(self, query: Document, index: str) -> list[Document]:
+        """Return some documents, or none if *index* is not built: a scan would take too long."""
         with suppress(IndexMissingError):
-            return await find_all(self._collection, query, _FIELDS, hint=index, limit=limit)
-        return None
+            return await find_all(self._collection, query, _FIELDS, hint=index, limit=BATCH_SIZE)
+        return []
 
     async def _correct(self, documents: list[Document]) -> int:
         """Update the *documents* whose stored keys or tags are outdated; return their number."""

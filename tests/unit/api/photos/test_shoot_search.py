@@ -206,7 +206,7 @@ async def test_migration_adds_the_exact_keys_and_the_sort_key(
     await database["photos"].update_many({"filename": {"$ne": "a"}}, update)
     guest = await open_share(operator, "guest")
     assert KEYS_VERSION < "!97"
-    assert await listed(guest, "order=filename") == ["a", "b-10", "b-2"]  # none is missing
+    assert await guest.status("/photos?order=filename") == 503
 
     assert await MongoSearchKeys(database).add_missing() == 2
 

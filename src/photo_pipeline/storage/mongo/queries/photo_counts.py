@@ -26,6 +26,7 @@ from photo_pipeline.storage.mongo.client import (
     mongo_errors,
     starts_with,
 )
+from photo_pipeline.storage.mongo.migration_guard import MigrationGuard
 from photo_pipeline.storage.mongo.queries.distinct_keys import distinct_keys
 from photo_pipeline.storage.mongo.queries.library import Library
 from photo_pipeline.storage.mongo.queries.photo_indexes import (
@@ -41,7 +42,7 @@ from photo_pipeline.storage.mongo.queries.photo_selection import (
 )
 from photo_pipeline.storage.mongo.queries.review import HELD, ONLY_REPORTED, reported_in_trash
 from photo_pipeline.storage.mongo.queries.sharding import count_stages, for_counting
-from photo_pipeline.storage.mongo.queries.upload_order import UploadOrder, within
+from photo_pipeline.storage.mongo.queries.upload_order import within
 from photo_pipeline.storage.photos import MAX_TAGGED, MAX_TAGS, Ended, Selection
 
 COUNT_TIMEOUT_S: Final = 2.0
@@ -64,9 +65,9 @@ _LATEST: Final = [("finished_at", DESCENDING)]
 class MongoPhotoCounts:
     """Implements ``ScopedCounts``. A library is all photos, or all photos of some owners."""
 
-    def __init__(self, database: Database, order: UploadOrder) -> None:
+    def __init__(self, database: Database, migrations: MigrationGuard) -> None:
         self._collection = database["photos"]
-        self._order = order
+        self._migrations = migrations
         self._library = Library(database)
 
     @property
@@ -102,12 +103,10 @@ class MongoPhotoCounts:
         return shares
 
     async def between(self, begin: str, end: str) -> int | None:
-        await self._order.complete()
-        between = within({"status": {"$in": list(NOT_DELETED)}}, {"$gte": begin, "$lt": end})
-        return await _unless_too_slow(self._difference(between, None))
+        return await self.selected(Selection(statuses=NOT_DELETED, begin=begin, end=end))
 
     async def selected(self, selection: Selection) -> int | None:
-        await self._order.complete()
+        await self._migrations.require(selection)
         matching = within(await query_for(selection, self._collection), page_bounds(selection))
         deleted_matches: Document | None = None
         has_search_terms = "$and" in matching
@@ -235,7 +234,7 @@ class MongoPhotoCounts:
         return counts
 
     async def frequent_tags(self, selection: Selection, limit: int) -> Mapping[str, int] | None:
-        await self._order.complete()
+        await self._migrations.require(selection)
         matching = within(await query_for(selection, self._collection), page_bounds(selection))
         return await _unless_too_slow(self._most_frequent_tags(matching, limit))
 
@@ -260,6 +259,7 @@ class MongoPhotoCounts:
     async def by_tag(
         self, prefix: str, others: Sequence[str] = (), *, owners: tuple[str, ...] | None = None
     ) -> Mapping[str, int]:
+        await self._migrations.require(Selection(statuses=NOT_DELETED, any_tag=prefix))
         if owners is not None and await self._library.size(owners) <= estimates.EXACT_UP_TO:
             return await self._group_by_tag(owners, prefix, others)
         tags = dict.fromkeys(await distinct_keys(self._collection, TAGS, prefix, MAX_TAGS))

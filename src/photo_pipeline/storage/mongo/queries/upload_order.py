@@ -5,10 +5,9 @@ id earlier, with its upload URL. Its sort key is the id in its field ``listed_as
 when the photo was uploaded.
 
 Queries use SHORT_SORT_KEY, the short form of the sort key. Stored photos may lack that field, and
-would then be missing from lists and jobs. So these first make sure that every photo has it.
+would then be missing from lists and jobs. So ``MigrationGuard`` first calls ``complete``.
 """
 
-import time
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import Any, Final
@@ -18,7 +17,7 @@ from pymongo import ASCENDING, DESCENDING
 
 from photo_pipeline.domain.values.search.taken_order import FIRST_ID
 from photo_pipeline.domain.values.status import PhotoStatus
-from photo_pipeline.errors import IndexMissingError, StoreUnavailableError
+from photo_pipeline.errors import IndexMissingError
 from photo_pipeline.storage.mongo.client import (
     INDEXING_TIMEOUT_S,
     Database,
@@ -31,8 +30,6 @@ from photo_pipeline.storage.mongo.photo_changes import short_sort_key
 from photo_pipeline.storage.mongo.queries.changing_photos import find_photos
 from photo_pipeline.storage.mongo.queries.library import Library
 from photo_pipeline.storage.mongo.queries.photo_indexes import BY_STATUS, SHORT_SORT_KEY
-
-CHECK_INTERVAL_S: Final = 5.0  # only a restore brings back photos without the field
 
 _ID: Final = "_id"
 _LISTED: Final = "listed_as"
@@ -71,7 +68,6 @@ class UploadOrder:
     def __init__(self, database: Database) -> None:
         self._collection = database["photos"]
         self._library = Library(database)
-        self._next_check = 0.0
 
     async def is_complete(self) -> bool:
         """Return whether the indexes of lists are built, and show every photo with a sort key."""
@@ -80,21 +76,19 @@ class UploadOrder:
             return not await find_all(photos, _WITHOUT_SORT_KEY, [_ID], limit=1, hint=BY_STATUS)
         return False
 
-    async def complete(self, *, may_take_long: bool = False) -> None:
-        """Give every photo its sort key; that takes minutes if a large library lacks them.
+    async def complete(self, *, may_take_long: bool) -> bool:
+        """Give every photo its sort key; return whether all have it now.
 
-        Raises StoreUnavailableError while a large library is incomplete, unless it *may_take_long*.
+        That takes minutes in a large library, which stays incomplete unless it *may_take_long*.
         """
-        if time.monotonic() < self._next_check:
-            return
         if await self.is_complete():
-            self._next_check = time.monotonic() + CHECK_INTERVAL_S
-            return
+            return True
         if not may_take_long and await self._library.is_large():
-            raise StoreUnavailableError("reconcile has not indexed all photos yet")
+            return False
         update = [{"$set": {SHORT_SORT_KEY: _SHORTENED}}]
         with mongo_errors(), pymongo.timeout(INDEXING_TIMEOUT_S if may_take_long else None):
             await self._collection.update_many(_WITHOUT_SORT_KEY, update)
+        return True
 
     async def page(
         self,
