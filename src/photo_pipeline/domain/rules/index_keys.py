@@ -21,6 +21,7 @@ from photo_pipeline.domain.values.search.orientation import orientation_of
 from photo_pipeline.domain.values.search.words import index_words
 from photo_pipeline.domain.values.texts.fields import RATING, SEARCHED_DETAILS, SEPARATOR
 from photo_pipeline.domain.values.texts.licence import LICENCE, canonical_licence, licence_of
+from photo_pipeline.domain.values.texts.table import Trait, names_with
 from photo_pipeline.runtime.text.direction import LTR_MARK, MARKED_NUMBER
 
 PRESET: Final = "preset"
@@ -37,6 +38,8 @@ WORD_SOURCES: Final = frozenset(
     | {"metadata", "found", "title", "creator", "details"}
 )
 """``q`` searches the words of these sources."""
+VISITOR_DETAILS: Final = names_with(Trait.SEARCHED | Trait.PUBLIC, without=Trait.TOP_LEVEL)
+"""Visitors search only these details, so their words also have a ``detail_key``."""
 
 KEYS_REVISION: Final = 5
 """Raise this whenever the keys of a photo change, and make it the ``since`` of the terms that the
@@ -247,6 +250,9 @@ def search_keys(source: str, value: Any, *, unlimited: bool = False) -> list[str
         keys.append(HIDDEN_NAME)
     if source == "found":
         keys += map(picture_key, index_words(value.get("text", ""), None))
+    if source == "details":
+        for name in VISITOR_DETAILS:
+            keys += (detail_key(name, word) for word in index_words(value.get(name, ""), MAX_KEYS))
     return [KEYS_VERSION, *keys] if keys else [""]
 
 
@@ -291,6 +297,11 @@ def picture_key(word: str) -> str:
     them. The keys belong to the source ``found``, so they are removed with the picture.
     """
     return f"~{word}"
+
+
+def detail_key(name: str, word: str) -> str:
+    """Return the key of a word in one of the VISITOR_DETAILS."""
+    return f">{name}:{word}"
 
 
 def preset_key(name: str, version: str = "") -> str:
