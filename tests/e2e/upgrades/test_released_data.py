@@ -57,7 +57,16 @@ def _verdict(photo: dict[str, Any]) -> str | None:
 
 
 async def _is_as_before(fleet: Fleet, api: RoleProcess, path: str, old: Any) -> bool:
-    return not find_changes(old, await _ask(fleet, api, "GET", path))
+    async with fleet.http.get(f"{api.url}{path}") as response:
+        if response.status == 503:  # the list needs a migration
+            return False
+        assert response.ok, await response.text()
+        return not find_changes(old, await response.json())
+
+
+async def _has_search_keys(fleet: Fleet, api: RoleProcess) -> bool:
+    async with fleet.http.get(f"{api.url}/photos?outdated=true") as response:
+        return response.status != 503
 
 
 async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, space: Space) -> None:
@@ -75,7 +84,7 @@ async def test_everything_is_served_as_before(stored: Stored, fleet: Fleet, spac
             assert await _hash(fleet, api, path) == old["sha256"]
     for path, old in stored.responses["lists"].items():
         lasting = without_fields(old, MIGRATED_IN_LISTS, stored.migrated_ids)
-        await until(partial(_is_as_before, fleet, api, path, lasting))  # labels need their index
+        await until(partial(_is_as_before, fleet, api, path, lasting))
     listed = await _ask(fleet, api, "GET", "/photos?limit=200")
     kept = {old["id"] for old in stored.photos.values() if old["status"] != "deleted"}
     assert {item["id"] for item in listed["items"]} == {*kept, *stored.deferred_ids}
@@ -210,6 +219,7 @@ async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
     had_tags = "tags" in stored.photos["done"]["detection"]  # since 0.3.0
     key = {"PHOTO_API_KEY": stored.responses["key"]} if stored.responses.get("key") else {}
     terms = ("--status", "done", "--preset", presets)
+    await until(partial(_has_search_keys, fleet, api))
     command = ("reprocess", *terms, "--from-stage", "detect", "--url", api.url)
     job = await run_command(*command, environment=key)
     assert job.status == 0, job
@@ -399,6 +409,7 @@ async def test_script_forgets_the_claims_after_a_rollback_to_0_6(
 async def test_reprocessing_removes_the_false_copyright(stored: Stored, fleet: Fleet) -> None:
     api = await fleet.start_api("api,workers,reconcile", environment=stored.settings)
     key = {"PHOTO_API_KEY": stored.responses["key"]}
+    await until(partial(_has_search_keys, fleet, api))
     command = ("reprocess", "--outdated", "--status", "done", "--url", api.url)
     job = await run_command(*command, environment=key)
     assert job.status == 0, job
