@@ -79,6 +79,5 @@ async def show_photo(request: Request, photo_id: UUID) -> Response:
 @router.get("/photos/{photo_id}/similar")
 async def show_similar(request: Request, photo_id: UUID) -> Response:
     """Show similar photos. A photo's page loads them later, so it never waits for the search."""
-    query = {"preset": "gallery", "limit": "8"}
-    page = await public_photos.call("GET", "photos", photo_id, "similar", query=query)
-    return templates.TemplateResponse(request, "similar.html", {"photos": page["items"]})
+    photos = await public_photos.similar_as_visitor(photo_id, preset="gallery", limit=8)
+    return templates.TemplateResponse(request, "similar.html", {"photos": photos})
