@@ -8,8 +8,6 @@ import venv
 from pathlib import Path
 
 from support.exports import write_files
-from support.guides import API_SCRIPT
-from support.manual import blocks
 from support.paths import ROOT
 from support.servers.processes import Fleet, RoleProcess
 
@@ -58,16 +56,13 @@ class PackageReader:
             else:
                 await self._run(text)
 
-    async def add_site(self) -> None:
-        """Write a site without keys, and the guides' script ``api``."""
+    def add_site(self) -> None:
+        """Write a site without keys."""
         files = {
             f"{SITE}/settings.env": f"PHOTO_PRESETS_FILE={self.folder / SITE}/presets.toml\n",
             f"{SITE}/presets.toml": "[default]\n",
-            "data/keys/website.key": "",
         }
         write_files(self.folder, files)
-        (commands,) = blocks("sh", API_SCRIPT)
-        await self._run(commands.partition("\n./api ")[0])
 
     async def _start(self, command: str) -> None:
         """Start what ``make run`` starts, on the servers of the tests."""
@@ -94,7 +89,7 @@ class PackageReader:
         # The build backend is there already, and nothing is to come from elsewhere.
         variables = {"PIP_NO_BUILD_ISOLATION": "0", "PIP_NO_INDEX": "1", "SITE": SITE}
         if self.service:
-            variables["PHOTO_URL"] = self.service.url
+            variables |= {"PHOTO_URL": self.service.url, "PHOTO_API_KEY": ""}
             script = script.replace("http://localhost:8000", self.service.url)
         process = await asyncio.create_subprocess_exec(
             *("bash", "-euo", "pipefail", "-c", script),

@@ -241,8 +241,8 @@ def as_live_command(guide: str, url: str) -> str:
     It reads the site's four keys from standard input. The guide must write no files.
     """
     setup = section(page("start/going-live"), "Follow a guide on this site").partition("\n### ")[0]
-    setup = setup.replace("http://localhost:8000", url)
     script = "".join(blocks("sh", setup + API_SCRIPT + guide))
+    script = script.replace("http://localhost:8000", url)
     return shlex.join(["bash", "-eo", "pipefail", "-c", script])
 
 

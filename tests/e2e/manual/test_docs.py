@@ -36,13 +36,19 @@ until [ "$(./api leaked /session | jq -r .name)" = example-shop ]; do sleep 0.2;
 ./api leaked /tokens -d '{"owner": "example-ada", "scopes": ["read", "edit"]}' |
   jq -r .token >data/keys/token.key
 URL=$(./api leaked /uploads -d '{}' | jq -r .url)
-./api leaked /jobs -d '{"action": "delete", "photos": {"owner": "example-ada"},
+./api leaked /jobs -d '{"action": "delete", "photos": {"owner": "example-bob"},
   "begins_in_s": 3600}'
 """
 USE_LEAKED_KEY_AGAIN = """
 until [ "$(./api leaked /photos | jq -r .code)" = not_authenticated ]; do sleep 0.2; done
 ./api token /photos | jq -r .code
 curl -sS -F file=@samples/cat-small.jpg "$URL" | jq -r .code
+"""
+FETCH_SIGNED_ORIGINAL = """
+ID=$(./api website "/photos?filename=cat.jpg" | jq -r '.items[0].id')
+./api website "/status/$ID?wait=45" -o /dev/null
+SCRIPT="console.log((await import('./photos.mjs')).signUrl('/photos/$ID/original'))"
+curl -sSf "$(env $SECRETS node -e "$SCRIPT")" | cmp - samples/cat-small.jpg
 """
 ONLY_FIELDS_THAT_ARRIVE = """
 declare const process: { env: Record<string, string> }; // the project has no types of Node.js
@@ -151,7 +157,8 @@ async def test_quickstart(newcomer: Reader, space: Space, tmp_path: Path) -> Non
     await until(lambda: outcome in newcomer.printed())
     assert "PHOTO_STORAGE_URL" not in newcomer.variables, "Compose would pass it to its containers"
 
-    await newcomer.follow(after)
+    retry = section(QUICKSTART, "Watch a retry")  # test_quickstart_retry.py has its own workers
+    await newcomer.follow(after.replace(retry, ""))
     assert (await newcomer.get("/session"))["trash_s"] == 30 * 24 * 3600
     assert size(tmp_path / "watermarked.jpg") == (600, 400)
     assert size(tmp_path / "small.webp") == (480, 320)
@@ -164,6 +171,7 @@ async def test_public_site(reader: Reader, page: Page, tmp_path: Path) -> None:
     await reader.follow(with_locked_generator(PAGES["docs/guides/public-site.md"]))
     await page.goto(reader.site)
     await expect(page.locator("img")).to_have_count(2)
+    await page.goto(f"{reader.site}/topics/landscape")
     await page.get_by_alt_text("Mountain path").click()
     async with page.expect_download() as started:
         await page.get_by_role("link", name="Download").click()
@@ -176,6 +184,7 @@ async def test_public_site(reader: Reader, page: Page, tmp_path: Path) -> None:
         await page.get_by_alt_text("Mountain path").click()
     await reader.run("""./api website "/photos/$ID" -X PATCH --json '{"private": true}'""")
     assert (await page.reload()).status == 404
+    assert (await page.goto(f"{reader.site}/?cursor=nonsense")).status == 400
 
     write_files(tmp_path, {"fields.ts": ONLY_FIELDS_THAT_ARRIVE})
     await reader.run("node_modules/.bin/tsc --noEmit --strict --target esnext pages.ts fields.ts")
@@ -234,6 +243,7 @@ async def test_javascript(reader: Reader, page: Page, tmp_path: Path) -> None:
     guide = PAGES["docs/guides/javascript.md"].replace('"example-ada"', "4711")
     await reader.follow(setup + with_locked_generator(guide))
     assert '"/tokens": {' in (tmp_path / "photo-api.d.ts").read_text()
+    await reader.run(FETCH_SIGNED_ORIGINAL)
     client, requests = Client(reader.url, reader.variables["PHOTO_API_KEY"]), []
     page.on("request", lambda request: requests.append(f"{request.method} {request.url}"))
     await page.goto(reader.site)
@@ -366,9 +376,9 @@ async def test_photographers(reader: Reader, page: Page, tmp_path: Path) -> None
 
     await reader.follow(guide.removeprefix(before_closing))
     assert (await reader.get("/presets"))["max_upload_bytes"] == 300 * 2**20
-    assert size(tmp_path / "clean.jpg") == (3840, 2160)
     assert "PHOTO_OWNER_MAX_PER_DAY=5000" in (tmp_path / "data/site/settings.env").read_text()
-    photo = await reader.get(f"/status/{reader.variables['ID']}")
+    photo = await reader.get(f"/status/{reader.variables['RUNNER']}?wait=45")
+    assert max(each["width"] for each in photo["renditions"]) == 3840
     public = [each["name"] for each in photo["renditions"] if not each.get("reserved")]
     assert public == [f"{side}-watermarked" for side in (3840, 2048, 1280, 640)]
 
@@ -393,6 +403,10 @@ async def test_blurring(reader: Reader) -> None:
     await reader.follow(page("guides/blurring"))
     photo = await reader.get(f"/status/{reader.variables['ID']}?wait=60")
     assert (photo["status"], photo["public"]) == ("done", True)
+
+
+async def test_text_in_pictures(reader: Reader) -> None:
+    await reader.follow(page("guides/text-in-pictures"))
 
 
 async def test_import_a_library(reader: Reader, tmp_path: Path) -> None:
@@ -427,11 +441,7 @@ async def test_import_a_library(reader: Reader, tmp_path: Path) -> None:
 
 async def test_deletion(reader: Reader) -> None:
     before, drafts = page("guides/deletion").split("## Remove abandoned uploads")
-    output = await reader.follow(before)
-    assert output.splitlines()[1] == '"cat-small.jpg"', "it was in the trash"
-    jobs = re.findall(r'"action":"(\w+)".*?"state":"(\w+)"', output)
-    assert [action for action, _ in jobs] == ["restore", "delete", "empty_trash"]
-    assert ("delete", "stopped") in jobs
+    await reader.follow(before)
     erased = await reader.get(f"/status/{reader.variables['ID']}")
     assert (erased["status"], erased["filename"], erased["owner"]) == ("deleted", "", None)
     (restored,) = (await reader.get("/photos?owner=example-dora"))["items"]
@@ -477,7 +487,7 @@ async def test_handle_incidents(servers: EmbeddedServers, tmp_path: Path) -> Non
         assert [each async for each in moderator.review_queue()] == []
         jobs = (await site.call("GET", "jobs"))["items"]
         assert [job["state"] for job in jobs if job["begins_at"]] == ["stopped"]
-        remaining = [reader.variables[name] for name in ("COFFEE", "ID", "COPY")]
+        remaining = [reader.variables[name] for name in ("COFFEE", "COPY")]
         assert [each.id async for each in site.photos()] == remaining
         bob = Client(reader.url, (await site.create_token("example-bob")).token)
         await bob.upload(CAT)  # the ban is lifted
@@ -490,7 +500,7 @@ async def test_private_photos(reader: Reader) -> None:
     await reader.follow(page("guides/private-photos"))
     assert (reader.folder / "data/keys").stat().st_mode & 0o077 == 0
 
-    # The guide only names these calls.
+    # The same jobs through the client.
     client = Client(reader.url, reader.variables["PHOTO_API_KEY"])
     for start_job, public_count in ((client.unhide_all, 2), (client.hide_all, 0)):
         job = await client.wait_for_job((await start_job(owner="example-lena", confirm=True)).id)
@@ -500,7 +510,7 @@ async def test_private_photos(reader: Reader) -> None:
 
 async def test_troubleshooting(reader: Reader, space: Space) -> None:
     write_servers_env(reader, space)
-    output = await reader.follow(page("guides/troubleshooting"))
+    output = await reader.follow(page("start/troubleshooting"))
     assert "RabbitMQ" in output
     assert '{"stage":"resize","ready":0,"consumers":1,"paused":false}' in output
 

@@ -38,7 +38,7 @@ async def test_both_checks_publish_only_what_they_pass(tmp_path: Path, fleet: Fl
         settings = f"VISION_TIMEOUT_S=2 VISION_URL={vision.url}"
         guide = page("guides/own-check").replace("VISION_URL=http://$HOST_IP:8001/v1", settings)
         reader = PackageReader(guide, folder, fleet)
-        await reader.add_site()
+        reader.add_site()
         await reader.follow("Copy the package")
         (folder / "checks/photo_checks/classifier.onnx").write_bytes(redness_model())
         await reader.follow("Install the package")

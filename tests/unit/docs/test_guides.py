@@ -17,7 +17,7 @@ def test_installation_lists_all_extras_for_users() -> None:
 
 
 def test_troubleshooting_quotes_real_messages() -> None:
-    text = page("guides/troubleshooting")
+    text = page("start/troubleshooting")
     source = "".join(path.read_text() for path in PACKAGE.rglob("*.py"))
     messages = re.findall(r"^### `(.*)`$", text, flags=re.MULTILINE)
     assert len(messages) > 5
