@@ -3,15 +3,19 @@
 import asyncio
 from pathlib import Path
 from typing import Any
+from unittest.mock import AsyncMock
 
 import pytest
 from bson import json_util
 
+from photo_pipeline.domain.rules.index_keys import EXACT_KEYS
 from photo_pipeline.domain.rules.published_texts import PUBLISHED_DETAILS, visitor_texts
 from photo_pipeline.domain.rules.removal.trash import as_if_restored, new_trash
 from photo_pipeline.domain.values.texts.fields import TextLayers
 from photo_pipeline.migrations.licences import MIGRATION
+from photo_pipeline.storage.mongo import search_keys
 from photo_pipeline.storage.mongo.photos import MongoPhotos
+from photo_pipeline.storage.mongo.search_keys import MongoSearchKeys
 from photo_pipeline.storage.photos import mark_deleted
 from released.archives import stored_by
 from released.releases import RELEASES
@@ -104,6 +108,26 @@ async def test_flagged_text_returns_with_an_approval_or_a_correction(site: TextS
     await site.send("GET", "/photos/{}")
     await site.review("approve")
     assert await shown(site) == {"credit": "Agency", "usage_terms": SPAM}
+
+
+async def test_renewal_of_keys_does_not_bring_back_a_replaced_licence(
+    site: TextSite, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    await site.upload()
+    await store_unchecked(site, embedded=LICENSED, upload=RESERVED)
+    photos = site.world.photos.database["photos"]
+    await photos.update_many({}, {"$set": {"found_by.0.keys": ["!96"]}})
+    keys = MongoSearchKeys(photos.database)
+    outdated = await photos.find().to_list()
+    await migrate(site)
+
+    with monkeypatch.context() as patch:  # the renewal has read the photo before that
+        patch.setattr(search_keys, "find_all", AsyncMock(return_value=outdated))
+        await keys.add_missing()
+    await keys.add_missing()
+
+    assert await keys.is_complete()
+    assert EXACT_KEYS["licence"](CC_BY) not in await photos.distinct("found_by.keys")
 
 
 async def test_key_can_confirm_a_flagged_licence(site: TextSite) -> None:

@@ -146,9 +146,9 @@ class MongoSearchKeys:
             )
             if has_other_keys or _has_other_tags(document, new_fields):
                 # If the photo changes meanwhile, the next call corrects its keys.
-                # Compare the file name too, because an erasure changes it but keeps the revision.
-                unchanged = {name: document.get(name) for name in ("_id", "revision", "filename")}
-                # A migration of the preset keeps the revision too.
+                # An erasure and the migrations keep the revision, so compare what they change.
+                names = ("_id", "revision", "filename", "details")
+                unchanged = {name: document.get(name) for name in names}
                 unchanged["preset.version"] = _preset_version(document)
                 updates.append(UpdateOne(unchanged, {"$set": new_fields}))
         if updates:
