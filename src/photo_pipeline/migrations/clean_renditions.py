@@ -17,7 +17,6 @@ from functools import partial
 from typing import Any, Final
 
 import structlog
-from pydantic import ValidationError
 
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.domain.presets.clean_renditions import visitor_renditions
@@ -151,13 +150,8 @@ class CleanRenditionsMigration:
     async def _migrate_page(
         self, scan: MigrationScan, database: Database, documents: Sequence[Document]
     ) -> int:
-        changed = 0
-        for document in documents:
-            try:
-                changed += await self._migrate(database[scan.old.collection], document)
-            except ValidationError as error:
-                log.error("migration.unreadable", id=document["_id"], error=str(error))
-        return changed
+        collection = database[scan.old.collection]
+        return sum([await self._migrate(collection, document) for document in documents])
 
     async def _migrate(self, collection: Collection, document: Document | None) -> bool:
         """Migrate all presets of a job or a photo in one update; return whether it had any."""

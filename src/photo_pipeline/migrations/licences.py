@@ -8,9 +8,6 @@ from collections.abc import Sequence
 from copy import replace
 from typing import Any, Final
 
-import structlog
-from pydantic import ValidationError
-
 from photo_pipeline.domain.photo import Photo, TimelineEntry
 from photo_pipeline.domain.rules.changes import Change, after_edit
 from photo_pipeline.domain.rules.published_texts import PUBLISHED_DETAILS, flagged_names
@@ -23,8 +20,6 @@ from photo_pipeline.storage.mongo.client import Database, Document, find_all, mo
 from photo_pipeline.storage.mongo.migration_guard import WITH_UNCHECKED_TEXTS
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.photos import update_even_in_trash
-
-log = structlog.get_logger()
 
 _WITHOUT_DETAILS: Final[Document] = {
     "status": {"$ne": PhotoStatus.DELETED},
@@ -43,10 +38,7 @@ async def _migrate(database: Database, documents: Sequence[Document]) -> int:
     photos = MongoPhotos(database)
     others = await find_all(database["photos"], unexamined, ["_id"])
     for document in others:
-        try:
-            await update_even_in_trash(photos, document["_id"], _examine)
-        except ValidationError as error:
-            log.error("photo.unreadable", photo_id=document["_id"], error=str(error))
+        await update_even_in_trash(photos, document["_id"], _examine)
     return len(others)
 
 

@@ -3,27 +3,18 @@
 from collections.abc import Sequence
 from typing import Final
 
-import structlog
-from pydantic import ValidationError
-
 from photo_pipeline.domain.photo import Photo
 from photo_pipeline.domain.rules.publication import PUBLISHED_AT, may_have_been_public
 from photo_pipeline.migrations.scan import Migration
 from photo_pipeline.storage.mongo.client import Database, Document, mongo_errors
 from photo_pipeline.storage.mongo.migration_guard import WITHOUT_PUBLICATION
 
-log = structlog.get_logger()
-
 
 async def _migrate(database: Database, documents: Sequence[Document]) -> int:
     published_ids: list[str] = []
     other_ids: list[str] = []
     for document in documents:
-        try:
-            was_public = may_have_been_public(Photo.model_validate(document))
-        except ValidationError as error:
-            log.error("photo.unreadable", photo_id=document["_id"], error=str(error))
-            continue
+        was_public = may_have_been_public(Photo.model_validate(document))
         (published_ids if was_public else other_ids).append(document["_id"])
     await _set(database, published_ids, {PUBLISHED_AT: "$created_at"})
     await _set(database, other_ids, {"tracks_publication": True})

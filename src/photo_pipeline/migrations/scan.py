@@ -9,10 +9,15 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+import structlog
+from pydantic import ValidationError
+
 from photo_pipeline.runtime.lifecycle import wait_for_stop
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import Database, Document, find_all
 from photo_pipeline.storage.mongo.migration_guard import END, OldDocuments
+
+log = structlog.get_logger()
 
 PAGE_SIZE: Final = 500
 PAUSE_S: Final = 0.025  # after each page, so that MongoDB has time for requests
@@ -23,7 +28,8 @@ type MigratePage = Callable[[Database, Sequence[Document]], Awaitable[int]]
 """Migrate some documents, and return how many have changed.
 
 It gets a page again after a kill, or at the same time in another process. Other roles change the
-documents meanwhile, so an update must expect the values on which it depends.
+documents meanwhile, so an update must expect the values on which it depends. An unreadable
+document may raise ValidationError.
 """
 
 
@@ -62,7 +68,20 @@ class MigrationScan:
         query = {"_id": {"$in": [document["_id"] for document in page]}, **self.old.query}
         collection = database[self.old.collection]
         documents = await find_all(collection, query, self.fields, sort=_BY_ID, hint=_BY_ID)
-        return await migrate(database, documents) if documents else 0
+        return await _migrate_readable(database, documents, migrate) if documents else 0
+
+
+async def _migrate_readable(
+    database: Database, documents: Sequence[Document], migrate: MigratePage
+) -> int:
+    """Skip the unreadable *documents*, so that the migration ends."""
+    try:
+        return await migrate(database, documents)
+    except ValidationError as error:
+        if len(documents) > 1:
+            return sum([await _migrate_readable(database, [each], migrate) for each in documents])
+        log.error("migration.unreadable", id=documents[0]["_id"], error=str(error))
+        return 0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
