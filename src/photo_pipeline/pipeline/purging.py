@@ -139,7 +139,7 @@ async def send_purges(store: MongoPurges, purgers: Sequence[CachePurger]) -> Non
     tasks = [PeriodicTask("purges", POLL_INTERVAL_S, leader.lead)]
     tasks += [PeriodicTask("purges", POLL_INTERVAL_S, partial(leader.send, p)) for p in purgers]
     try:
-        await run_periodic_tasks(tasks, asyncio.Event(), create_indexes=())
+        await run_periodic_tasks(tasks, asyncio.Event())
     finally:
         if leader.leads:  # let another process take over at once
             with suppress(StoreUnavailableError, TimeoutError):

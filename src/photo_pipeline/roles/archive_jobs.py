@@ -129,5 +129,5 @@ async def filling_archive(
         PeriodicTask("retention", jobs.INTERVAL_S, partial(follow_retention, archive, usable)),
     ]
     # Cancelling a job at shutdown is safe: the process that resumes it copies the rest.
-    async with run_in_background(run_periodic_tasks(tasks, asyncio.Event(), create_indexes=())):
+    async with run_in_background(run_periodic_tasks(tasks, asyncio.Event())):
         yield

@@ -174,7 +174,7 @@ async def _reading_metadata(executor: Sandbox, resources: Resources) -> AsyncIte
         role=RESIZE,
     )
     task = PeriodicTask("metadata jobs", jobs.INTERVAL_S, runner.run)
-    async with run_in_background(run_periodic_tasks([task], asyncio.Event(), create_indexes=())):
+    async with run_in_background(run_periodic_tasks([task], asyncio.Event())):
         yield
 
 

@@ -104,7 +104,8 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
             _paused_until_recovery(task, resources)
             for task in _periodic_tasks(resources, link, dead_queues)
         ]
-        group.create_task(run_periodic_tasks(tasks, stop, create_indexes=[indexes.create]))
+        group.create_task(run_periodic_tasks(tasks, stop))
+        indexing = group.create_task(indexes.create())
         try:
             # The checks are optional, so that a refusal does not keep the role from being ready.
             watching = partial(resources.health.watching, optional=True)
@@ -115,6 +116,7 @@ async def reconcile_role(resources: Resources) -> AsyncIterator[None]:
                 yield
         finally:
             stop.set()
+            indexing.cancel()
 
 
 @asynccontextmanager

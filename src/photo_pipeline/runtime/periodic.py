@@ -19,7 +19,6 @@ from photo_pipeline.runtime.lifecycle import wait_for_stop
 
 log = structlog.get_logger()
 
-INDEX_RETRY_S: Final = 2.0
 SPREAD: Final = (0.75, 1.25)  # jitter for the interval, so that replicas drift apart
 
 TICK_S: Final = 1.0
@@ -27,9 +26,6 @@ TICK_S: Final = 1.0
 costs more CPU time than a query that finds nothing."""
 TIMER_TOLERANCE_S: Final = 0.01  # a timer may fire early, and its task must not run twice then
 _PHASE_S: Final = random.uniform(0, TICK_S)  # noqa: S311  # each process ticks at its own times
-
-type CreateIndexes = Callable[[], Awaitable[None]]
-"""Create the missing indexes of a store; may raise a RetryableError."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,17 +41,11 @@ class PeriodicTask:
     do: Callable[[asyncio.Event], Awaitable[int]]
 
 
-async def run_periodic_tasks(
-    tasks: Sequence[PeriodicTask], stop: asyncio.Event, *, create_indexes: Sequence[CreateIndexes]
-) -> None:
-    """Run all *tasks* concurrently until *stop*, and create missing indexes meanwhile."""
+async def run_periodic_tasks(tasks: Sequence[PeriodicTask], stop: asyncio.Event) -> None:
+    """Run all *tasks* concurrently until *stop*."""
     async with asyncio.TaskGroup() as group:
-        indexing = [group.create_task(_create_indexes(create)) for create in create_indexes]
-        for periodic in tasks:
-            group.create_task(_run(periodic, stop))
-        await stop.wait()
-        for task in indexing:
-            task.cancel()
+        for task in tasks:
+            group.create_task(_run(task, stop))
 
 
 async def _run(task: PeriodicTask, stop: asyncio.Event) -> None:
@@ -107,16 +97,3 @@ def align_to_tick(delay_s: float) -> float:
     longest_s = delay_s + TIMER_TOLERANCE_S
     past_tick_s = (time.monotonic() + longest_s - _PHASE_S) % TICK_S
     return longest_s - past_tick_s
-
-
-async def _create_indexes(create: CreateIndexes) -> None:
-    # This runs in the background, because indexing a large collection takes a long time.
-    logged_error = ""
-    while True:
-        try:
-            return await create()
-        except RetryableError as error:
-            if error.message != logged_error:
-                log.warning("reconcile.not_indexed", error=error.message)
-            logged_error = error.message
-        await asyncio.sleep(INDEX_RETRY_S)

@@ -34,7 +34,7 @@ async def _starts(interval_s: float, work_s: float, early_s: float = 0) -> list[
         patch.setattr(periodic, "wait_for_stop", wait)
         patch.setattr(periodic, "_PHASE_S", PHASE_S)
         task = periodic.PeriodicTask("test", interval_s, work)
-        await periodic.run_periodic_tasks([task], asyncio.Event(), create_indexes=())
+        await periodic.run_periodic_tasks([task], asyncio.Event())
     return starts[1:]
 
 
