@@ -33,9 +33,9 @@ from photo_pipeline.domain.rules.changes import PurgeCause
 from photo_pipeline.domain.rules.preset_plans import Plans
 from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
 from photo_pipeline.domain.values.facts.watermark import OWNER_LOGO
-from photo_pipeline.errors import RetryableError
 from photo_pipeline.migrations.scan import MigrationScan
 from photo_pipeline.pipeline.stages import load_all
+from photo_pipeline.runtime.periodic import repeat
 from photo_pipeline.storage.mongo.bookmarks import MongoBookmark
 from photo_pipeline.storage.mongo.client import (
     Collection,
@@ -116,14 +116,7 @@ class CleanRenditionsMigration:
         await self._migrate(self._photos, await find_one(self._photos, {"_id": photo_id}))
 
     async def keep_running(self) -> None:
-        while True:
-            try:
-                await self.run()
-            except RetryableError as error:
-                log.info("migration.interrupted", code=error.code, error=error.message)
-                await asyncio.sleep(RETRY_INTERVAL_S)
-            else:
-                await asyncio.sleep(CHECK_INTERVAL_S)
+        await repeat(_PHOTOS.old.name, self.run, CHECK_INTERVAL_S, retry_s=RETRY_INTERVAL_S)
 
     async def run(self) -> None:
         """Finish the pass over all jobs and photos, and migrate the photos that have changed."""

@@ -22,7 +22,7 @@ from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.errors import StoreUnavailableError, WebhookFailedError, WebhookRefusedError
 from photo_pipeline.pipeline.webhooks import purge
 from photo_pipeline.pipeline.webhooks.purge import Purge
-from photo_pipeline.runtime.periodic import PeriodicTask, run_periodic_tasks
+from photo_pipeline.runtime.periodic import PeriodicTask, repeat, run_periodic_tasks
 from photo_pipeline.storage.mongo.events.purges import MongoPurges
 
 log = structlog.get_logger()
@@ -152,8 +152,6 @@ async def retire_purges(store: MongoPurges) -> None:
 
     The purges themselves stay, in case the setting was only forgotten.
     """
-    while True:
-        before = utc_now()
-        await asyncio.sleep(RETIRE_AFTER_S)
-        with suppress(StoreUnavailableError):
-            await store.retire(before)
+    await asyncio.sleep(RETIRE_AFTER_S)  # a process with a purge URL may be starting too
+    period = timedelta(seconds=RETIRE_AFTER_S)
+    await repeat("retire purges", lambda: store.retire(utc_now() - period), RETIRE_AFTER_S)

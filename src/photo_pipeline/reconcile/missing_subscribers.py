@@ -31,7 +31,7 @@ class MissingSubscribers:
 
     async def watch(self) -> Never:
         await asyncio.sleep(align_to_tick(INTERVAL_S))  # the subscribers may still be starting
-        await repeat(self._count, INTERVAL_S)
+        await repeat("subscribers", self._count, INTERVAL_S)
 
     async def _count(self) -> None:
         counts = await self._count_queues(self._queues.values())

@@ -22,7 +22,7 @@ class OverdueBackup:
             raise RetryableError(f"{self._latest}; run photo-pipeline backup, and read its errors")
 
     async def watch(self) -> Never:
-        await repeat(self._read, INTERVAL_S)
+        await repeat("backup", self._read, INTERVAL_S)
 
     async def _read(self) -> None:
         self._latest = await latest_backup(self._database)

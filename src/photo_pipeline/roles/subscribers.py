@@ -75,7 +75,7 @@ async def subscriber_role(name: str, resources: Resources) -> AsyncIterator[None
         handlers: Mapping[str, Handle]
         if missing_setting is None:
             record = partial(heartbeats.record, name, socket.gethostname())
-            recording = repeat(record, HEARTBEAT_INTERVAL_S)
+            recording = repeat("heartbeat", record, HEARTBEAT_INTERVAL_S)
             await stack.enter_async_context(run_in_background(recording))
             if name == "archive":
                 # Imported only now, because other subscribers do not need the job modules.
@@ -160,7 +160,7 @@ async def _consuming_events(
     )
     heartbeats = MongoSubscriberUses(resources.database)
     record = partial(heartbeats.record_receivers, main_queue, list(receiver_queues.values()))
-    recording = repeat(record, HEARTBEAT_INTERVAL_S)
+    recording = repeat("heartbeat", record, HEARTBEAT_INTERVAL_S)
     async with _open_together(distributing, *handling), run_in_background(recording):
         yield
 

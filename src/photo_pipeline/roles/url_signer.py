@@ -36,7 +36,7 @@ class StoredSecrets:
 
     async def follow(self, database: Database) -> Never:
         """Read the secrets periodically. During an outage, those that were last read stay."""
-        await repeat(partial(self._read, database), READ_INTERVAL_S, retry_s=RETRY_S)
+        await repeat("secret", partial(self._read, database), READ_INTERVAL_S, retry_s=RETRY_S)
 
     async def _read(self, database: Database) -> None:
         secrets = await read_or_create_secrets(database)

@@ -64,7 +64,11 @@ async def _run(task: PeriodicTask, stop: asyncio.Event) -> None:
 
 
 async def repeat(
-    step: Callable[[], Awaitable[object]], interval_s: float, *, retry_s: float | None = None
+    name: str,
+    step: Callable[[], Awaitable[object]],
+    interval_s: float,
+    *,
+    retry_s: float | None = None,
 ) -> Never:
     """Call *step* now, and then every *interval_s*, or *retry_s* after a failure, until cancelled.
 
@@ -77,9 +81,9 @@ async def repeat(
             await step()
             pause_s = interval_s
         except RetryableError as error:
-            log.debug("repeat.interrupted", error=error.message)
+            log.debug("repeat.interrupted", step=name, error=error.message)
         except Exception as error:
-            log.exception("repeat.failed", error=str(error))
+            log.exception("repeat.failed", step=name, error=str(error))
         await asyncio.sleep(align_to_tick(pause_s))
 
 

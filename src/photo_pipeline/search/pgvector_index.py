@@ -101,7 +101,7 @@ class PgvectorIndex:
 
     async def watch(self) -> Never:
         """Notice when PostgreSQL fails and returns, and keep the metrics up to date."""
-        await repeat(self._refresh_state, POLL_INTERVAL_S)
+        await repeat("search index", self._refresh_state, POLL_INTERVAL_S)
 
     async def _refresh_state(self) -> IndexState | None:
         """Read the index's state, and update ``size``, ``indexed_until`` and the known outage."""

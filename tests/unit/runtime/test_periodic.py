@@ -3,8 +3,10 @@
 import asyncio
 from itertools import pairwise
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
+from structlog.testing import capture_logs
 
 from photo_pipeline.runtime import periodic
 
@@ -65,3 +67,10 @@ async def test_long_interval_varies_within_the_spread() -> None:
 
 async def test_interval_below_a_tick_is_not_aligned() -> None:
     assert _gaps(await _starts(0.25, work_s=0)) == {0.25}
+
+
+async def test_bug_in_a_repeated_step_is_logged_with_its_name() -> None:
+    step = AsyncMock(side_effect=[KeyError, asyncio.CancelledError])
+    with capture_logs() as entries, pytest.raises(asyncio.CancelledError):
+        await periodic.repeat("clock", step, 0)
+    assert [(each["event"], each["step"]) for each in entries] == [("repeat.failed", "clock")]

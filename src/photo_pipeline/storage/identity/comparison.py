@@ -225,7 +225,7 @@ class StorageIdentity:
 
     async def watch(self) -> Never:
         """Compare periodically, to notice when the right volume appears or disappears."""
-        await repeat(self._confirm, CHECK_INTERVAL_S)
+        await repeat("storage", self._confirm, CHECK_INTERVAL_S)
 
     async def _confirm(self) -> None:
         with suppress(WrongStorageError):  # the comparison has logged it

@@ -41,4 +41,4 @@ async def synchronize_clock(database: Database, *, within_s: float | None = None
 
 async def follow_clock(database: Database) -> Never:
     """Synchronize ``clock`` periodically. During an outage, the last correction stays."""
-    await repeat(partial(synchronize_clock, database), INTERVAL_S, retry_s=RETRY_S)
+    await repeat("clock", partial(synchronize_clock, database), INTERVAL_S, retry_s=RETRY_S)
