@@ -137,9 +137,7 @@ class MongoBlocklist:
 
     async def remove(self, picture_id: str) -> bool:
         """Remove an entry; return whether it existed."""
-        with client.mongo_errors():
-            result = await self._collection.delete_one({"_id": picture_id})
-        return result.deleted_count == 1
+        return await client.delete_one(self._collection, {"_id": picture_id})
 
     async def remove_labelled(self, label: str, limit: int) -> list[str]:
         """Remove at most *limit* entries with *label*; return their ids."""

@@ -8,6 +8,7 @@ from pymongo.errors import DuplicateKeyError
 from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.storage.mongo.client import (
     Database,
+    delete_one,
     find_one,
     mongo_errors,
     update_one,
@@ -57,5 +58,4 @@ class MongoBookmark:
             await update_one(self._collection, unchanged, update)
 
     async def reset(self) -> None:
-        with mongo_errors():
-            await self._collection.delete_one(self._by_id)
+        await delete_one(self._collection, self._by_id)

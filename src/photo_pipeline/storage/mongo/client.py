@@ -168,6 +168,13 @@ async def update_one(
     return result.matched_count == 1
 
 
+async def delete_one(collection: Collection, matching: Document) -> bool:
+    """Delete a *matching* document; return whether there was one."""
+    with mongo_errors():
+        result = await collection.delete_one(matching)
+    return result.deleted_count == 1
+
+
 async def insert(collection: Collection, document: Document) -> bool:
     """Insert *document* unless its id exists; return whether it was inserted."""
     try:

@@ -134,9 +134,7 @@ class MongoShares(_ExpiringRecords[Share]):
 
     async def remove(self, share_id: str) -> bool:
         """Remove a share; return whether ``find`` would have returned it."""
-        with client.mongo_errors():
-            result = await self._collection.delete_one(unexpired_shares([share_id]))
-        return result.deleted_count == 1
+        return await client.delete_one(self._collection, unexpired_shares([share_id]))
 
     async def count(self) -> int:
         """Count the shares that have not expired."""
@@ -181,8 +179,7 @@ class MongoSessions:
 
     async def end(self, session: str) -> None:
         """End a session; without effect if it has ended already."""
-        with client.mongo_errors():
-            await self._collection.delete_one({"_id": session})
+        await client.delete_one(self._collection, {"_id": session})
 
 
 class MongoUploadUrls(_ExpiringRecords[StoredUploadUrl]):

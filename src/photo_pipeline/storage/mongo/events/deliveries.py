@@ -50,8 +50,7 @@ class MongoRetries:
         await client.update_one(self._collection, {"_id": id_}, {"$set": waiting}, upsert=True)
 
     async def remove(self, subscriber: str, message_id: str) -> None:
-        with client.mongo_errors():
-            await self._collection.delete_one({"_id": f"{subscriber} {message_id}"})
+        await client.delete_one(self._collection, {"_id": f"{subscriber} {message_id}"})
 
     async def counts(self) -> Mapping[str, int]:
         """Count the waiting events by subscriber; a subscriber without any may be missing."""

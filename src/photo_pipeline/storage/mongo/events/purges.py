@@ -79,10 +79,9 @@ class MongoPurges:
     async def add(self, photo_id: str, at: datetime) -> None:
         """Record a purge for a change at the time *at*, unless a purge already covers it."""
         not_covered = {"_id": photo_id, "purge.at": {"$not": {"$gte": at}}}
-        with client.mongo_errors():
-            await self._photos.update_one(
-                not_covered, {"$set": purge_fields(at, PurgeCause.TAKEDOWN)}
-            )
+        await client.update_one(
+            self._photos, not_covered, {"$set": purge_fields(at, PurgeCause.TAKEDOWN)}
+        )
 
     async def lead(self, process: str, for_s: float, errors: Mapping[str, str]) -> bool:
         """Take or renew the lease on sending purges; return False if another process has it.
@@ -94,8 +93,7 @@ class MongoPurges:
 
     async def retire(self, before: datetime) -> None:
         """Delete a lease that expired before *before*: no process has a purge URL any more."""
-        with client.mongo_errors():
-            await self._installation.delete_one({**_LEASE, "until": {"$lt": before}})
+        await client.delete_one(self._installation, {**_LEASE, "until": {"$lt": before}})
 
     async def assign(self, caches: Sequence[str], *, reassign: bool) -> None:
         """Assign new purges to *caches*. With *reassign*, also move purges from removed caches."""

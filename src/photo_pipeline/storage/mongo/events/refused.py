@@ -35,8 +35,7 @@ class MongoRefusedEvents:
         return [RefusedEvent(**each["_id"]) for each in found]
 
     async def remove(self, event: RefusedEvent) -> None:
-        with client.mongo_errors():
-            await self._events.delete_one({"_id": asdict(event)})
+        await client.delete_one(self._events, {"_id": asdict(event)})
 
     async def lead(self, process: str, for_s: float) -> bool:
         """Take or renew the lease for sending; return False if another process has it."""

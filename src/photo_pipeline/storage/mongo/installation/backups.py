@@ -8,7 +8,7 @@ from typing import Final, override
 import pymongo
 
 from photo_pipeline.domain.photo import utc_now
-from photo_pipeline.storage.mongo.client import Database, find_one, mongo_errors, upsert
+from photo_pipeline.storage.mongo.client import Database, find_one, mongo_errors, update_one, upsert
 
 OVERDUE: Final = timedelta(hours=48)  # a daily backup may fail once
 COLLECTION_TIMEOUT_S: Final = 600.0  # to drop or count a collection with millions of photos
@@ -93,8 +93,7 @@ async def record_backup(
 
 async def record_problem(database: Database, problem: str) -> None:
     """Note a *problem* of the latest backup, if there is one, until the next backup succeeds."""
-    with mongo_errors():
-        await database["installation"].update_one({"_id": _ID}, {"$set": {"problem": problem}})
+    await update_one(database["installation"], {"_id": _ID}, {"$set": {"problem": problem}})
 
 
 async def bucket_copies(database: Database) -> BucketCopies:

@@ -44,8 +44,7 @@ class MongoStorageRecords:
         self._name = name
 
     async def find(self) -> StorageRecord | None:
-        with mongo_errors():
-            found = await self._collection.find_one({"_id": self._name})
+        found = await find_one(self._collection, {"_id": self._name})
         if found is None:
             return None
         return StorageRecord(

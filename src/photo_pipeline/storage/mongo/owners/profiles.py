@@ -33,8 +33,7 @@ class MongoOwners:
 
     async def get(self, owner: str) -> StoredOwner | None:
         """Return an owner's record as it is stored, or None."""
-        with client.mongo_errors():
-            found = await self._collection.find_one({"_id": owner})
+        found = await client.find_one(self._collection, {"_id": owner})
         return None if found is None else StoredOwner.model_validate(found)
 
     async def describe(self, owner: str) -> StoredOwner | None:
