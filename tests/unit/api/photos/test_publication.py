@@ -6,9 +6,11 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.photo import utc_now
+from photo_pipeline.domain.photo import Erasure, utc_now
 from photo_pipeline.domain.rules.changes import stage_done, stage_started
 from photo_pipeline.domain.rules.privacy import privacy_changes, requested_claims
+from photo_pipeline.storage.mongo.owners.erasures import MongoErasures
+from photo_pipeline.storage.photos import mark_deleted
 from support.feed_site import FeedSite, feed_site
 from support.pipeline import World, make_photo
 from support.restricted_site import picture
@@ -111,6 +113,19 @@ async def test_nothing_moves_the_time(site: FeedSite) -> None:
     await site.settle()
     document = await site.status(photo_id)
     assert (document["public"], document["published_at"]) == (True, published_at)
+
+
+async def test_erasure_keeps_the_time() -> None:
+    world = World(mongodb=True)
+    photo = make_photo(published_at=utc_now())
+    await world.photos.insert(photo)
+    tombstone = (await mark_deleted(world.photos, photo.id)).photo
+
+    await MongoErasures(world.photos.database).erase_photo(tombstone, Erasure(job=1))
+
+    erased = await world.photos.get(photo.id)
+    assert (erased.filename, erased.published_at) == ("", photo.published_at)
+    assert erased.tracks_publication
 
 
 @pytest.mark.parametrize("private", [False, True], ids=["unhidden", "hidden"])
