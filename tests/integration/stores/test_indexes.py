@@ -7,12 +7,16 @@ import pytest
 from bson import json_util
 from pymongo import IndexModel
 
+from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.errors import IndexRefusedError, StoreUnavailableError
 from photo_pipeline.roles.resources import mongo_stores
 from photo_pipeline.storage.mongo import client
 from photo_pipeline.storage.mongo.client import Database, open_database
 from photo_pipeline.storage.mongo.photos import MongoPhotos
 from photo_pipeline.storage.mongo.queries.photo_indexes import INDEXES, OLD_KEYS
+from photo_pipeline.storage.photos import Selection
+from released.archives import stored_by
+from released.releases import RELEASES
 
 MIN_FREE_INDEXES = 12  # for operators, and for a shard key
 FORMER_INDEXES = json_util.loads(Path(__file__).with_name("former_indexes.json").read_text())
@@ -24,9 +28,20 @@ async def _names(database: Database) -> set[str]:
     return set(await database["photos"].index_information())
 
 
-@pytest.mark.smoke
-async def test_upgrade_of_a_full_collection_keeps_the_operators_indexes(database: Database) -> None:
+@pytest.mark.parametrize(
+    "release",
+    [
+        pytest.param(RELEASES[-1], marks=pytest.mark.smoke),
+        *(pytest.param(release, marks=pytest.mark.long) for release in RELEASES[:-1]),
+    ],
+    ids=lambda release: release.name,
+)
+async def test_upgrade_of_a_full_collection_keeps_the_operators_indexes(
+    database: Database, release: Path
+) -> None:
+    stored = json_util.loads((stored_by(release) / "documents.json").read_text())["photos"]
     await database.command("createIndexes", "photos", indexes=FORMER_INDEXES)
+    await database["photos"].insert_many(stored)
     own = [IndexModel(["status", "width"]), IndexModel("metadata.sku"), IndexModel("listed_as")]
     own_names = await database["photos"].create_indexes(own)
     assert len(await database["photos"].index_information()) == client.MAX_INDEXES
@@ -34,6 +49,8 @@ async def test_upgrade_of_a_full_collection_keeps_the_operators_indexes(database
     declared = {"_id_", *(index.document["name"] for index in INDEXES)}
     assert await _names(database) == {*declared, *own_names}
     assert len(declared) + MIN_FREE_INDEXES <= client.MAX_INDEXES
+    listed = await MongoPhotos(database).page(Selection(statuses=tuple(PhotoStatus)), 1000)
+    assert {photo.id for photo in listed} == {each["_id"] for each in stored}
 
 
 async def test_operators_index_with_a_retired_name_stays(database: Database) -> None:
