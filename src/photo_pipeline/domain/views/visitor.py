@@ -22,7 +22,7 @@ from photo_pipeline.runtime.omitted_fields import is_none
 from photo_pipeline.runtime.urls.public_url import PublicUrl
 
 SEARCHED_TEXTS: Final = names_with(Trait.SEARCHED | Trait.PUBLIC | Trait.TOP_LEVEL)
-"""``q`` searches these texts and the tags for a visitor."""
+"""``q`` searches these texts, the tags and ``VISITOR_DETAILS`` for a visitor."""
 
 
 def _optional(description: str) -> Any:

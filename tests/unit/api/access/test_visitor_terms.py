@@ -52,13 +52,14 @@ FOUND = {
     "color=red": PUBLIC - {"blurred"},  # the colours are those before the blur
     "color=red&match=all": PUBLIC - {"blurred"},
     f"licence={LICENCE}": PUBLIC - {"stripped"},
+    "q=archives": PUBLIC - {"stripped"},  # in the credit
 }
 """The photos that each query finds for a visitor."""
 
 
 def photo_with(tag: str, stages: Mapping[str, Any] | None = None, **fields: Any) -> Photo:
     """Return a public photo that each query in FOUND finds, unless the arguments change that."""
-    layers = TextLayers(embedded=RIGHTS)
+    layers = TextLayers(embedded=RIGHTS | {"city": "Kiel"})
     photo = make_photo([RESIZE], stages={RESIZE: slot_with(RESIZE, ["640"], edited=True)})
     defaults = {
         "status": PhotoStatus.DONE,
@@ -174,6 +175,16 @@ async def test_many_photos_get_estimated_topics(key: Caller, names, monkeypatch)
         (topic,) = (await client.labels(language="es", limit=1)).labels
 
     assert (topic.name, topic.text, topic.estimated) == ("cat", "gato", True)
+
+
+@pytest.mark.parametrize(
+    ("words", "expected"),
+    [("arch", PUBLIC - {"stripped"}), ("-arch", {"stripped"}), ("kiel", set()), ("-kiel", PUBLIC)],
+)
+async def test_visitors_search_the_credit_but_no_other_detail(key, names, words, expected) -> None:
+    page = await replace(key, secret=PLAIN_KEY).json(f"/photos?q={words}")
+
+    assert {names[item["id"]] for item in page["items"]} == expected
 
 
 async def test_visitors_cannot_confirm_a_version(key: Caller, visitors, names) -> None:

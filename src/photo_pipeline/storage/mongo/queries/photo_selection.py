@@ -8,7 +8,14 @@ import asyncio
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from photo_pipeline.domain.rules.index_keys import SOURCES, picture_key, preset_key, text_of
+from photo_pipeline.domain.rules.index_keys import (
+    SOURCES,
+    VISITOR_DETAILS,
+    detail_key,
+    picture_key,
+    preset_key,
+    text_of,
+)
 from photo_pipeline.domain.values.search.plurals import other_numbers
 from photo_pipeline.domain.values.search.taken_order import AFTER_PERIOD
 from photo_pipeline.domain.values.search.words import split_words
@@ -223,12 +230,19 @@ def _visible_word(word: str, selection: Selection) -> Document:
     """Return the condition for photos that have *word* in a text or tag that visitors see."""
     keys = [starts_with(word), *other_numbers(word)]
     in_texts = [_in_visible_text(name, keys) for name in SEARCHED_TEXTS]
+    in_texts += [_in_visible_detail(name, word) for name in VISITOR_DETAILS]
     has_label = {TAGS: {"$in": selection.labels.get(word, ())}}
     return {"$or": [*in_texts, _in_source("found", keys), has_label]}
 
 
 def _in_visible_text(name: str, keys: Sequence[object]) -> Document:
     return _in_source(name, keys) | readable_condition(name)
+
+
+def _in_visible_detail(name: str, word: str) -> Document:
+    prefix = starts_with(detail_key(name, word))
+    singular_or_plural = [detail_key(name, other) for other in other_numbers(word)]
+    return _in_source("details", [prefix, *singular_or_plural]) | readable_condition(name)
 
 
 def _in_source(source: str, keys: Sequence[object]) -> Document:
