@@ -19,6 +19,7 @@ from zipfile import ZipFile
 import pytest
 
 from photo_pipeline.api.endpoints.pictures.stored_file import StoredFile, original_file
+from photo_pipeline.api.endpoints.pictures.zipping import contents
 from photo_pipeline.api.endpoints.pictures.zipping.contents import MAX_READ_AHEAD_BYTES, Zip
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.errors import (
@@ -39,6 +40,7 @@ from photo_pipeline.storage.blobs import (
     safe_name,
 )
 from photo_pipeline.storage.buffered_upload import BUFFER_BYTES
+from photo_pipeline.storage.local import chunks as local_chunks
 from photo_pipeline.storage.local import durable
 from photo_pipeline.storage.local import files as local_files
 from photo_pipeline.storage.local.files import FileBlobs
@@ -191,8 +193,28 @@ async def test_a_stream_may_be_closed_early(blobs: Blobs) -> None:
 @pytest.fixture
 def short_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
     """Make each turn of the event loop a pause."""
-    for module in (local_files, pausable_read):
+    for module in (local_chunks, pausable_read, contents):
         monkeypatch.setattr(module, "MAX_PAUSE_S", 0)
+
+
+@pytest.mark.usefixtures("short_pauses")
+@pytest.mark.parametrize("size", [0, 2 * CHUNK_BYTES + 1, 5 * CHUNK_BYTES])
+async def test_a_zip_continues_after_pauses(blobs: Blobs, size: int) -> None:
+    data = os.urandom(size)
+    photo = make_photo(bytes=size)
+    store = FakePhotos()
+    await store.insert(photo)
+    await blobs.write(photo.original, data)
+
+    async def find(photo: Photo) -> StoredFile:
+        return original_file(photo, "")
+
+    received = BytesIO()
+    async for chunk in Zip(photos=store, blobs=blobs, photo_ids=[photo.id], find=find).stream():
+        received.write(chunk)
+        await asyncio.sleep(0.001)
+    with ZipFile(received) as files:
+        assert files.read("photo.jpg") == data
 
 
 @pytest.mark.usefixtures("short_pauses")

@@ -7,7 +7,7 @@ import os
 import shutil
 from collections import deque
 from collections.abc import AsyncGenerator, Iterator, Mapping, Sequence
-from contextlib import closing, contextmanager, suppress
+from contextlib import aclosing, contextmanager, suppress
 from datetime import datetime
 from functools import partial
 from io import FileIO
@@ -26,18 +26,13 @@ from photo_pipeline.storage.blobs import (
     SHARED_FOLDERS,
     Fetched,
     checked_key,
-    on_pause,
     without_sizes,
 )
 from photo_pipeline.storage.buffered_upload import BufferedUpload
 from photo_pipeline.storage.local import durable
+from photo_pipeline.storage.local.chunks import read_chunks, stream_chunks
 from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.storage.local.thread_batches import ThreadBatches
-
-# A thread call costs more CPU time than reading a cached chunk, so each call reads several chunks.
-_FIRST_CHUNKS: Final = 3
-_MAX_CHUNKS_PER_CALL: Final = 8
-MAX_PAUSE_S: Final = 0.1  # then they are dropped, so that a paused download takes little memory
 
 _REMOVE_ATTEMPTS: Final = 3
 _NAMES_PER_LISTING: Final = 2000  # about 200 kB
@@ -77,18 +72,10 @@ class FileBlobs:
             if file.closed:  # most pictures are one chunk
                 yield chunks[0], size
                 return
-            end = _end(size, stop)
-            with closing(file):
-                while chunks:
-                    taken = 0
-                    with on_pause(MAX_PAUSE_S, chunks.clear):
-                        while chunks:
-                            taken += 1
-                            start += len(chunks[0])
-                            yield chunks.popleft(), size
-                    if start < end:
-                        count = min(2 * taken, _MAX_CHUNKS_PER_CALL)  # few for a slow reader
-                        chunks = await asyncio.to_thread(_read_chunks, file, start, end, count)
+            with file:
+                async with aclosing(stream_chunks(file, start, _end(size, stop), chunks)) as rest:
+                    async for chunk in rest:
+                        yield chunk, size
 
     async def write(self, key: str, data: bytes) -> None:
         await self.write_all({key: data})
@@ -185,7 +172,7 @@ def _begin_read(path: str, start: int, stop: int | None) -> tuple[FileIO, deque[
     try:
         size = os.fstat(file.fileno()).st_size
         end = _end(size, stop)
-        chunks = _read_chunks(file, start, end, _FIRST_CHUNKS)
+        chunks = read_chunks(file, start, end)
     except OSError:
         file.close()
         raise
@@ -196,18 +183,6 @@ def _begin_read(path: str, start: int, stop: int | None) -> tuple[FileIO, deque[
 
 def _end(size: int, stop: int | None) -> int:
     return size if stop is None else min(size, stop)
-
-
-def _read_chunks(file: FileIO, start: int, end: int, count: int) -> deque[bytes]:
-    """Return up to *count* chunks from *start* on; none if the file has become shorter."""
-    chunks = deque[bytes]()
-    while start < end and len(chunks) < count:
-        chunk = os.pread(file.fileno(), min(end - start, CHUNK_BYTES), start)
-        if not chunk:
-            break
-        chunks.append(chunk)
-        start += len(chunk)
-    return chunks
 
 
 def _create_temporary(folder: Path) -> FileIO:

@@ -3,6 +3,7 @@
 import io
 from collections.abc import AsyncGenerator, Callable
 from typing import Any, BinaryIO
+from unittest.mock import AsyncMock, Mock
 from zipfile import ZipFile
 
 import pytest
@@ -177,6 +178,20 @@ async def test_access_is_checked_per_file_and_a_started_file_completes(
     assert files.namelist() == ["begun.jpg", "last.jpg", REMARKS]
     assert files.read("begun.jpg") == b"photo"
     assert files.read(REMARKS).decode("utf-8-sig").startswith("3 of 5 photos are missing")
+
+
+async def test_zip_reads_the_documents_once_for_each_file(world: World) -> None:
+    ids = [(await _finished(world)).id for _ in range(contents.MAX_READ_AHEAD + 2)]
+    photos = Mock(get_all=AsyncMock(wraps=world.photos.get_all))
+
+    async def find(photo: Photo) -> StoredFile:
+        return original_file(photo, PRIVATE_CACHE)
+
+    chunks = contents.Zip(photos=photos, blobs=world.blobs, photo_ids=ids, find=find).stream()
+    files = ZipFile(io.BytesIO(b"".join([chunk async for chunk in chunks])))
+
+    assert len(files.namelist()) == len(ids)
+    assert len(photos.mock_calls) == 1 + len(ids)
 
 
 async def test_abandoned_zip_closes_the_files_that_it_has_opened_ahead(

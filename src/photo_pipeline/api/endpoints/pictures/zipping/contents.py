@@ -3,7 +3,7 @@
 Each file is read completely before it is added, so its checksum is known in advance. A file that
 cannot be read is left out, and listed in a text file at the end. Each file stays open until it is
 sent, so that deleting its photo meanwhile does not break the ZIP. A paused download keeps no whole
-file in memory, and only one status document.
+file in memory, and no status document.
 """
 
 import asyncio
@@ -11,13 +11,16 @@ from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import ExitStack, aclosing, closing, suppress
 from dataclasses import dataclass
+from datetime import datetime
+from functools import partial
 from hashlib import sha256
-from itertools import batched
+from itertools import batched, chain, islice
 from pathlib import PurePath
-from typing import BinaryIO, Final
+from typing import BinaryIO, Final, Self
 from zlib import crc32
 
 import structlog
+from pydantic_core import to_json
 
 from photo_pipeline import errors
 from photo_pipeline.api.access.end_users.owner_scope import current_end_user
@@ -28,14 +31,15 @@ from photo_pipeline.api.endpoints.pictures.zipping.names import FileNames, file_
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.runtime.backoff import backoff_s
 from photo_pipeline.runtime.lifecycle import cancel_all
-from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs
+from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs, on_pause
+from photo_pipeline.storage.local.chunks import MAX_PAUSE_S, read_chunks, stream_chunks
 from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.storage.photos import ScopedPhotos
 
 log = structlog.get_logger()
 
 MAX_READ_AHEAD: Final = 4
-"""This many files are read while another one is sent, to hide the latency of the storage."""
+"""This many files are opened while another one is sent, to hide the latency of the storage."""
 MAX_READ_AHEAD_BYTES: Final = 1024 * 1024
 """Files up to this size are opened ahead, which covers most pictures for websites. A larger file is
 opened only at its turn, because opening it from S3 makes a temporary copy."""
@@ -44,6 +48,7 @@ MAX_ATTEMPTS: Final = 4  # per file, while the storage is unavailable
 _FATAL_ERRORS: Final = (errors.StoreUnavailableError, errors.StorageDownError)
 """These errors abort the ZIP, because they would affect every photo."""
 _BATCH_SIZE: Final = 50  # status documents per query
+_SOURCE: Final = "a file for the ZIP"  # for the messages of errors
 _REMARKS_FILE: Final = "missing photos.txt"
 
 type Find = Callable[[Photo], Awaitable[StoredFile]]
@@ -57,26 +62,46 @@ class _OpenFile:
     file: StoredFile
     crc: int
     content: BinaryIO
+    first_chunks: deque[bytes]
+
+    async def stream(self, header: bytes) -> AsyncGenerator[bytes]:
+        """Yield *header*, and then the bytes of the file."""
+        with on_pause(MAX_PAUSE_S, self.first_chunks.clear):
+            yield header
+        chunks = stream_chunks(self.content, 0, self.file.size, self.first_chunks)
+        with os_errors(_SOURCE):
+            async with aclosing(chunks):
+                async for chunk in chunks:
+                    yield chunk
 
 
 @dataclass(slots=True)
 class _Prefetched:
-    """The result of reading ahead. *opened* is set only for a small file that was read."""
+    """The result of reading ahead. *content* is set only for a small file."""
 
     photo_id: str
     digest: bytes | None = None  # of the status document, when the file was prefetched
     file: StoredFile | None = None
-    opened: _OpenFile | None = None
+    content: BinaryIO | None = None
 
     def close(self) -> None:
-        if self.opened:
-            self.opened.content.close()
+        if self.content:
+            self.content.close()
+
+
+type _Reading = deque[asyncio.Task[_Prefetched]]
 
 
 @dataclass(frozen=True, slots=True)
 class _Member:
-    photo: Photo
+    filename: str
+    folder: str | None
+    at: datetime
     opened: _OpenFile
+
+    @classmethod
+    def of(cls, photo: Photo, opened: _OpenFile) -> Self:
+        return cls(photo.filename, photo.folder, file_time(photo), opened)
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,16 +159,16 @@ class Zip:
                 if isinstance(member, _Missing):
                     missing.append(member)
                     continue
-                photo, opened = member.photo, member.opened
+                opened = member.opened
                 with opened.content:
-                    name = file_name(photo.filename, PurePath(opened.file.name).suffix)
-                    name = names.add(name, photo.folder)
+                    name = file_name(member.filename, PurePath(opened.file.name).suffix)
+                    name = names.add(name, member.folder)
                     if opened.file.is_stand_in:
                         stand_ins.append(name)
-                    size = opened.file.size
-                    yield writer.begin(name, file_time(photo), size=size, crc=opened.crc)
-                    for _ in range(0, size, CHUNK_BYTES):
-                        yield await _in_thread(opened.content.read, CHUNK_BYTES)
+                    header = writer.begin(name, member.at, size=opened.file.size, crc=opened.crc)
+                    async with aclosing(opened.stream(header)) as chunks:
+                        async for chunk in chunks:
+                            yield chunk
         if missing or stand_ins:
             text = _remarks(missing, stand_ins, len(self.photo_ids))
             name = names.add(_REMARKS_FILE)
@@ -153,50 +178,56 @@ class Zip:
 
     async def _members(self) -> AsyncGenerator[_Member | _Missing]:
         """Yield each photo's file, or the reason why it is missing, in order."""
-        reading = deque[asyncio.Task[_Prefetched]]()
+        reading: _Reading = deque()
+        upcoming = iter(self.photo_ids)
         try:
-            for photo_id in self.photo_ids:
-                reading.append(asyncio.create_task(self._read_ahead(photo_id)))
-                if len(reading) > MAX_READ_AHEAD:
-                    yield await self._take_oldest(reading)
+            await self._read_documents(reading, [*islice(upcoming, MAX_READ_AHEAD)])
             while reading:
-                yield await self._take_oldest(reading)
+                yield await self._take_oldest(reading, [*islice(upcoming, 1)])
         finally:
             await cancel_all(*reading)
             for task in reading:
                 if not task.cancelled() and not task.exception():
                     task.result().close()
 
-    async def _take_oldest(self, reading: deque[asyncio.Task[_Prefetched]]) -> _Member | _Missing:
+    async def _take_oldest(self, reading: _Reading, next_ids: Sequence[str]) -> _Member | _Missing:
         prefetched = await reading.popleft()
         with closing(prefetched):
-            return await self._recheck(prefetched)
+            current = await self._read_documents(reading, next_ids, prefetched.photo_id)
+            return await self._recheck(prefetched, current.get(prefetched.photo_id))
 
-    async def _read_ahead(self, photo_id: str) -> _Prefetched:
-        """Find the file, and read it if it is small. ``_recheck`` reports any error later."""
+    async def _read_documents(
+        self, reading: _Reading, next_ids: Sequence[str], *other_ids: str
+    ) -> dict[str, Photo]:
+        """Start to read *next_ids* ahead. Also return the photos *other_ids*, to save a query."""
+        by_id = {photo.id: photo for photo in await self.photos.get_all([*next_ids, *other_ids])}
+        for photo_id in next_ids:
+            reading.append(asyncio.create_task(self._read_ahead(photo_id, by_id.get(photo_id))))
+        return by_id
+
+    async def _read_ahead(self, photo_id: str, photo: Photo | None) -> _Prefetched:
+        """Find the file, and open it if it is small. ``_recheck`` reports any error later."""
         prefetched = _Prefetched(photo_id)
         with suppress(errors.PhotoPipelineError):
-            photo = await self.photos.get(photo_id)
+            photo = _existing(photo_id, photo)
             prefetched.digest = _digest(photo)
             prefetched.file = await self.find(photo)
             if prefetched.file.size <= MAX_READ_AHEAD_BYTES:
-                prefetched.opened = await self._read(prefetched.file)
+                prefetched.content = await self._open(prefetched.file)
         return prefetched
 
-    async def _recheck(self, prefetched: _Prefetched) -> _Member | _Missing:
-        """Return the picture that the status document allows now, or why there is none.
+    async def _recheck(self, prefetched: _Prefetched, photo: Photo | None) -> _Member | _Missing:
+        """Return the picture that *photo* allows now, or why there is none.
 
         With a slow client, the photo may have changed since its file was read ahead.
         """
-        photo = None
         try:
-            photo = await self.photos.get(prefetched.photo_id)
+            photo = _existing(prefetched.photo_id, photo)
             if _digest(photo) != prefetched.digest:
                 return await self._find_and_read(photo)
-            if opened := prefetched.opened:
-                prefetched.opened = None  # from now on, the member's receiver closes it
-                return _Member(photo, opened)
-            return await self._find_and_read(photo, prefetched.file)
+            content = prefetched.content
+            prefetched.content = None  # from now on, ``_read`` or the member's receiver closes it
+            return await self._find_and_read(photo, prefetched.file, content)
         except _FATAL_ERRORS:
             raise
         except errors.PhotoPipelineError as error:
@@ -206,24 +237,25 @@ class Zip:
             reason = visible_message(error, current_end_user())
             return _Missing(photo.filename if photo else prefetched.photo_id, reason)
 
-    async def _find_and_read(self, photo: Photo, known_file: StoredFile | None = None) -> _Member:
+    async def _find_and_read(
+        self, photo: Photo, known_file: StoredFile | None = None, content: BinaryIO | None = None
+    ) -> _Member:
         try:
             file = known_file or await self.find(photo)
-            return _Member(photo, await self._read(file))
+            return _Member.of(photo, await self._read(file, content))
         except errors.MissingBlobError:  # a new run may have replaced the file
             photo = await self.photos.get(photo.id)
             file = await self.find(photo)
-            return _Member(photo, await self._read(file))
+            return _Member.of(photo, await self._read(file))
 
-    async def _read(self, file: StoredFile) -> _OpenFile:
+    async def _read(self, file: StoredFile, content: BinaryIO | None = None) -> _OpenFile:
+        """Read *file*; *content* is that file if it is open already."""
         with ExitStack() as on_error:
-            content = on_error.enter_context(await self._open(file))
-            crc = await _in_thread(_checksum, content)
-            if (size := content.tell()) != file.size:
-                raise errors.MissingBlobError(f"the stored file has {size} of {file.size} bytes")
-            content.seek(0)
+            content = on_error.enter_context(content or await self._open(file))
+            with os_errors(_SOURCE):
+                opened = await asyncio.to_thread(_with_checksum, file, content)
             on_error.pop_all()  # no error, so leave the file open
-        return _OpenFile(file, crc, content)
+        return opened
 
     async def _open(self, file: StoredFile) -> BinaryIO:
         """Open *file*, and retry if the storage fails."""
@@ -245,19 +277,18 @@ async def documents(
 
 
 def _digest(photo: Photo) -> bytes:
-    return sha256(repr(photo.model_dump()).encode()).digest()
+    content = to_json(photo.model_dump(), bytes_mode="hex", fallback=repr)
+    return sha256(content).digest()
 
 
-def _checksum(content: BinaryIO) -> int:
+def _with_checksum(file: StoredFile, content: BinaryIO) -> _OpenFile:
+    first_chunks = read_chunks(content, 0, file.size)
     crc = 0
-    while chunk := content.read(CHUNK_BYTES):
+    for chunk in chain(first_chunks, iter(partial(content.read, CHUNK_BYTES), b"")):
         crc = crc32(chunk, crc)
-    return crc
-
-
-async def _in_thread[Argument, T](read: Callable[[Argument], T], argument: Argument) -> T:
-    with os_errors("a file for the ZIP"):
-        return await asyncio.to_thread(read, argument)
+    if (size := content.tell()) != file.size:
+        raise errors.MissingBlobError(f"the stored file has {size} of {file.size} bytes")
+    return _OpenFile(file, crc, content, first_chunks)
 
 
 def _existing(photo_id: str, photo: Photo | None) -> Photo:
