@@ -150,6 +150,11 @@ async def test_public_list_reads_no_photo_in_front_of_it(
     assert not any(plan.get("fromMultiPlanner") for plan in plans if "sort" in plan["command"])
 
 
+async def test_newest_public_photos_skip_no_key_of_other_photos(library: Database) -> None:
+    plans = await _plans(library, Selection(statuses=NOT_DELETED, public=True))
+    assert sum(plan["keysExamined"] for plan in plans) <= 2 * PAGE
+
+
 @pytest.mark.parametrize("terms", [{"any_tag": "tag-1"}, {"keys": ((folder_key("1"),),)}])
 async def test_published_list_of_one_term_reads_only_its_photos(
     library: Database, terms: dict[str, Any]

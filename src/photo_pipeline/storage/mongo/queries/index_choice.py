@@ -15,8 +15,11 @@ from photo_pipeline.storage.mongo.queries.photo_indexes import (
     INDEXES,
     LIST_INDEXES,
     RESTRICTIONS,
+    SHORT_SORT_KEY,
+    UNRESTRICTED_BY_STATUS,
     VALUES,
 )
+from photo_pipeline.storage.mongo.queries.public_photos import public_condition
 
 MAX_VALUES: Final = 40
 """MongoDB merges at most 200 ranges of an index, and each value may have one for each status."""
@@ -37,7 +40,10 @@ def index_for_list(query: Document, sort: Sequence[tuple[str, int]]) -> str | No
             has_done_photos |= PhotoStatus.DONE in wanted.get("$in", ())
         elif field != order and not (field == sort_field and _is_range(wanted)):
             terms.append((field, wanted))
+    is_public = public_condition(public=True) in query.get("$and", ())
     match terms:
+        case [] if is_public and order == SHORT_SORT_KEY:
+            return UNRESTRICTED_BY_STATUS
         case []:
             index = indexes["status"]
         case [(field, wanted)] if field in indexes and _has_few_values(wanted):

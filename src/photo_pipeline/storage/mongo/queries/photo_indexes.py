@@ -17,6 +17,7 @@ from photo_pipeline.domain.values.texts.fields import TAKEN_AT
 from photo_pipeline.storage.mongo import client, retention
 from photo_pipeline.storage.mongo.client import Collection, Document, mongo_errors
 from photo_pipeline.storage.mongo.events.purges import PURGE_PENDING, PURGE_WAITING, TAKEDOWNS_FIRST
+from photo_pipeline.storage.mongo.queries.public_photos import NEITHER_PRIVATE_NOR_HELD
 
 # A photo whose run has ended has no position, so these indexes stay small.
 _AT_A_STAGE: Final[Document] = {"position.stage": {"$exists": True}}
@@ -59,6 +60,7 @@ DECIDED: Final[Document] = {"moderation.by": {"$gt": ""}}
 _DECIDED_IN_TRASH: Final[Document] = {f"{SAVED_FIELDS}.moderation.by": {"$gt": ""}}
 
 BY_STATUS: Final = "newest_by_status"
+UNRESTRICTED_BY_STATUS: Final = "newest_unrestricted"
 BY_KEY: Final = "by_key"
 BY_VALUE: Final = "newest_by_value"
 BY_END: Final = "by_end"
@@ -127,6 +129,8 @@ _LATEST_DECISION: Final = ("moderation.verdict", ("moderation.at", DESCENDING), 
 
 INDEXES: Final[Sequence[IndexModel]] = (
     *dict.fromkeys(index for by_term in LIST_INDEXES.values() for index in by_term.values()),
+    # Skipping a key costs MongoDB a seek, so the feed's index lacks private and held photos.
+    _index(UNRESTRICTED_BY_STATUS, "status", _NEWEST, only=NEITHER_PRIVATE_NOR_HELD),
     IndexModel("owed_since", partialFilterExpression=_with("owed_since")),
     IndexModel(["background", "_id"], partialFilterExpression={"background": True}),
     IndexModel(DEFERRED_KEYS, partialFilterExpression=DEFERRED),
