@@ -2,6 +2,7 @@
 
 import io
 from collections.abc import AsyncGenerator, Callable
+from copy import replace
 from typing import Any, BinaryIO
 from unittest.mock import AsyncMock, Mock
 from zipfile import ZipFile
@@ -14,7 +15,7 @@ from photo_pipeline.api.endpoints.pictures.zipping import contents
 from photo_pipeline.api.services.search import photo_choice
 from photo_pipeline.domain.photo import Photo, new_photo_id
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
-from photo_pipeline.errors import BlobUnavailableError, StorageDownError
+from photo_pipeline.errors import BlobUnavailableError, StorageDownError, WithheldError
 from support.api import Client
 from support.pipeline import World, make_photo
 
@@ -192,6 +193,26 @@ async def test_zip_reads_the_documents_once_for_each_file(world: World) -> None:
 
     assert len(files.namelist()) == len(ids)
     assert len(photos.mock_calls) == 1 + len(ids)
+
+
+async def test_size_is_found_again_only_if_its_photo_has_changed(world: World) -> None:
+    first, unchanged, hidden = photos = [await _finished(world) for _ in range(3)]
+    found: list[str] = []
+
+    async def find(photo: Photo) -> StoredFile:
+        found.append(photo.id)
+        if photo.private:
+            raise WithheldError
+        return replace(original_file(photo, PRIVATE_CACHE), is_stand_in=True)
+
+    ids = [photo.id for photo in photos]
+    chunks = contents.Zip(photos=world.photos, blobs=world.blobs, photo_ids=ids, find=find).stream()
+    header = await anext(chunks)
+    await world.photos.become(hidden.model_copy(update={"private": True}))
+    files = ZipFile(io.BytesIO(b"".join([header, *[chunk async for chunk in chunks]])))
+
+    assert found == [first.id, unchanged.id, hidden.id, hidden.id]
+    assert files.read(REMARKS).decode("utf-8-sig").startswith("1 of 3 photos are missing")
 
 
 async def test_abandoned_zip_closes_the_files_that_it_has_opened_ahead(

@@ -31,7 +31,7 @@ from photo_pipeline.api.endpoints.pictures.zipping.names import FileNames, file_
 from photo_pipeline.domain.photo import Photo, utc_now
 from photo_pipeline.runtime.backoff import backoff_s
 from photo_pipeline.runtime.lifecycle import cancel_all
-from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs, on_pause
+from photo_pipeline.storage.blobs import CHUNK_BYTES, Blobs, is_size, on_pause
 from photo_pipeline.storage.local.chunks import MAX_PAUSE_S, read_chunks, stream_chunks
 from photo_pipeline.storage.local.os_errors import os_errors
 from photo_pipeline.storage.photos import ScopedPhotos
@@ -80,9 +80,17 @@ class _Prefetched:
     """The result of reading ahead. *content* is set only for a small file."""
 
     photo_id: str
-    digest: bytes | None = None  # of the status document, when the file was prefetched
+    digest: bytes | None = None  # of the status document, if finding the file again would be slow
     file: StoredFile | None = None
     content: BinaryIO | None = None
+
+    def take(self, file: StoredFile) -> BinaryIO | None:
+        """Return the open *file* if it is the prefetched one. The receiver must close it."""
+        if self.file is None or (self.file.key, self.file.sha256) != (file.key, file.sha256):
+            return None
+        content = self.content
+        self.content = None
+        return content
 
     def close(self) -> None:
         if self.content:
@@ -210,10 +218,11 @@ class Zip:
         prefetched = _Prefetched(photo_id)
         with suppress(errors.PhotoPipelineError):
             photo = _existing(photo_id, photo)
-            prefetched.digest = _digest(photo)
-            prefetched.file = await self.find(photo)
-            if prefetched.file.size <= MAX_READ_AHEAD_BYTES:
-                prefetched.content = await self._open(prefetched.file)
+            prefetched.file = file = await self.find(photo)
+            if is_size(file.key) or file.is_stand_in:  # ``find`` has waited for storage or a worker
+                prefetched.digest = _digest(photo)
+            if file.size <= MAX_READ_AHEAD_BYTES:
+                prefetched.content = await self._open(file)
         return prefetched
 
     async def _recheck(self, prefetched: _Prefetched, photo: Photo | None) -> _Member | _Missing:
@@ -222,12 +231,7 @@ class Zip:
         With a slow client, the photo may have changed since its file was read ahead.
         """
         try:
-            photo = _existing(prefetched.photo_id, photo)
-            if _digest(photo) != prefetched.digest:
-                return await self._find_and_read(photo)
-            content = prefetched.content
-            prefetched.content = None  # from now on, ``_read`` or the member's receiver closes it
-            return await self._find_and_read(photo, prefetched.file, content)
+            return await self._find_and_read(_existing(prefetched.photo_id, photo), prefetched)
         except _FATAL_ERRORS:
             raise
         except errors.PhotoPipelineError as error:
@@ -237,12 +241,12 @@ class Zip:
             reason = visible_message(error, current_end_user())
             return _Missing(photo.filename if photo else prefetched.photo_id, reason)
 
-    async def _find_and_read(
-        self, photo: Photo, known_file: StoredFile | None = None, content: BinaryIO | None = None
-    ) -> _Member:
+    async def _find_and_read(self, photo: Photo, prefetched: _Prefetched) -> _Member:
+        is_unchanged = prefetched.digest is not None and prefetched.digest == _digest(photo)
+        known_file = prefetched.file if is_unchanged else None
         try:
             file = known_file or await self.find(photo)
-            return _Member.of(photo, await self._read(file, content))
+            return _Member.of(photo, await self._read(file, prefetched.take(file)))
         except errors.MissingBlobError:  # a new run may have replaced the file
             photo = await self.photos.get(photo.id)
             file = await self.find(photo)
