@@ -10,7 +10,12 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Final
 
-from photo_pipeline.domain.rules.index_keys import BASIC_REVISION, exact_key_of, filename_key
+from photo_pipeline.domain.rules.index_keys import (
+    BASIC_REVISION,
+    exact_key_of,
+    filename_key,
+    text_of,
+)
 from photo_pipeline.domain.rules.publication import PUBLISHED_AT
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.domain.values.texts.licence import LICENCE
@@ -105,7 +110,7 @@ def _needed_migrations(selection: Selection) -> list[OldDocuments]:
     needed = []
     if selection.by_published:
         needed.append(WITHOUT_PUBLICATION)
-    has_licence = any(exact_key_of(keys[0]).text == LICENCE for keys in selection.keys)
-    if has_licence and selection.for_visitors:  # they find only the licences that they may read
+    texts = {text_of(key) for keys in selection.keys for key in keys}
+    if selection.for_visitors and LICENCE in texts:  # they find only licences that they may read
         needed.append(WITH_UNCHECKED_TEXTS)
     return needed
