@@ -7,7 +7,8 @@ from typing import Any
 import aio_pika
 
 from photo_pipeline.embedded.servers import EmbeddedServers
-from photo_pipeline.storage.mongo.client import Database
+from photo_pipeline.storage.mongo.client import MAX_INDEXES, Database
+from photo_pipeline.storage.mongo.queries.photo_indexes import INDEXES
 from support.paths import SAMPLES
 from support.readiness import ReadinessReport, until_readiness
 from support.servers.processes import DEBUG, Fleet, RoleProcess, Space
@@ -151,7 +152,8 @@ async def test_refused_index_is_a_failed_check_until_there_is_room(
         found = await _queues(fleet, api)
         return [each for each in found["failed_checks"] if each["check"] == "indexes"]
 
-    own_indexes = [await database["photos"].create_index(f"own_{n}") for n in range(9)]
+    one_too_many = MAX_INDEXES - len(INDEXES)  # the index of `_id` counts too
+    own_indexes = [await database["photos"].create_index(f"own_{n}") for n in range(one_too_many)]
     api = await fleet.start_api("api,reconcile")
     (failure,) = await until(failed_checks, interval_s=0.2)
     assert "collection photos: a collection can have at most 64" in failure["reason"]
