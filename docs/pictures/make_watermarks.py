@@ -23,8 +23,6 @@ HERE: Final = Path(__file__).resolve().parent
 GUIDE: Final = HERE.parent / "guides" / "watermarks.md"
 SAMPLES: Final = HERE.parents[1] / "samples"
 SAMPLE_BY_PRESET: Final = {
-    "notice": "cat-small.jpg",
-    "contact": "cat-small.jpg",
     "branded": "rocket-adobe-rgb.jpg",
     "faint": "photographer-gray.jpg",
     "proof": "rocket-adobe-rgb.jpg",
