@@ -225,7 +225,9 @@ def with_queue_lengths(manifest: str, given: Figures) -> str:
     def adjust(found: re.Match[str]) -> str:
         most = TARGET_WAIT_S * 1000 / given[f"`{found[2]}` per photo"]
         length = int(found[3])
-        return f'{found[1]}"{length if 0.75 * most <= length <= most else round(0.9 * most)}"'
+        if not 0.75 * most <= length <= most:
+            length = min(round(0.9 * most), int(most))
+        return f'{found[1]}"{length}"'
 
     return re.sub(r'(queueName: (\w+)\s+mode: QueueLength\s+value: )"(\d+)"', adjust, manifest)
 

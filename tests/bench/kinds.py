@@ -45,6 +45,7 @@ from photo_pipeline.pipeline.worker.sandbox.process import CHILD_ENVIRONMENT
 from support.pictures import save
 
 ROUNDS: Final = 5
+PHOTOS: Final = WALLPAPERS[3:]  # the first three are small, and have little detail
 TEXT: Final = "We walked up to the lake on Sunday, 14 km in all, and were back before the rain. "
 SCREENSHOT_PHOTO_HEIGHTS: Final = (880, 660, 1170)  # 4:3, 16:9 and square, at the full width
 LARGE_SIZES: Final = {24: (6000, 4000), 45: (8256, 5504)}
@@ -239,7 +240,7 @@ def measure_in_process(source: Path, case: Case, rounds: int) -> dict[str, Any]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("files", nargs="*", type=Path, default=WALLPAPERS, help="real photos")
+    parser.add_argument("files", nargs="*", type=Path, default=PHOTOS, help="real photos")
     parser.add_argument("--before", type=Path, help="src of another checkout, measured too")
     parser.add_argument("--rounds", type=int, default=ROUNDS)
     parser.add_argument("--only", default="", help="measure the rows whose title has this text")
