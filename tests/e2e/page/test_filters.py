@@ -16,6 +16,16 @@ async def test_enter_finds_an_owner_and_a_file_with_a_dash(page: Page, seen: See
         await page.keyboard.press("Enter")
         await expect(page.locator(".search .chip")).to_have_text("Owner Ada Lovelace (u-1)")
 
+        await page.goto(f"{served.url}/#/photos?owner=somebody-else")
+        await page.locator("#search").fill("ada lovelace")
+        await page.keyboard.press("Enter")
+        await expect(page).to_have_url(f"{served.url}/#/photos?owner=u-1")
+
+        await page.goto(f"{served.url}/#/photos?q=a+boat+at+night")
+        await page.locator("#search").fill("ada lovelace")
+        await page.keyboard.press("Enter")
+        await expect(page).to_have_url(f"{served.url}/#/photos?q=a+boat+at+night&owner=u-1")
+
         await page.goto(f"{served.url}/#/photos?q=cover+-edit.jpg")
         await expect(page.get_by_text("with these words: “-edit.jpg”")).to_be_visible()
         await page.get_by_role("button", name="Search for them instead").click()

@@ -63,7 +63,7 @@ async def test_token_opens_its_owners_gallery(
             await ada.upload(CAT.read_bytes(), filename=name)
         await expect(tiles).to_have_text(["two.jpg", "one.jpg", CAT.name])
         await expect(
-            page.get_by_role("navigation", name="Views").get_by_role("link")
+            page.get_by_role("navigation", name="Screens").get_by_role("link")
         ).to_have_count(1)
         await page.locator("#search").fill("two")
         await page.keyboard.press("Enter")

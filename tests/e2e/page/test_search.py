@@ -237,6 +237,28 @@ async def test_enter_waits_for_a_slow_response(page: Page, gallery: Gallery) -> 
     await expect(page.get_by_role("heading", name="IMG_2041.jpg")).to_be_visible()
 
 
+async def test_texts_that_are_typed_during_a_slow_search_are_kept(
+    page: Page, gallery: Gallery
+) -> None:
+    released = asyncio.Event()
+
+    async def respond_late(route: Route) -> None:
+        await released.wait()
+        await route.continue_()
+
+    await intercept(page, "**/owners?q=harbour&*", respond_late)
+    await _open(page, gallery)
+    await _field(page).focus()
+    await page.keyboard.type("harbour\njpg\nhalf a w")
+    await expect(page.locator(".search [aria-busy]")).to_have_text(["harbour", "jpg"])
+
+    released.set()
+    await expect(page).to_have_url(f"{gallery.url}/#/photos?q=harbour&q=jpg")
+    await expect(page.locator(".search [aria-busy]")).to_have_count(0)
+    await page.keyboard.type("ord")
+    await expect(_field(page)).to_have_value("half a word")
+
+
 async def test_date_without_photos_means_its_day(page: Page, gallery: Gallery) -> None:
     await _open(page, gallery)
     await _field(page).fill("14 July 2019")

@@ -375,6 +375,25 @@ async def test_ended_sign_in_is_explained_and_keeps_a_typed_text(site: Site, pag
     await until(is_saved)
 
 
+async def test_text_that_an_ended_sign_in_interrupts_stays_a_draft(site: Site, page: Page) -> None:
+    requests = []
+    page.on("request", lambda request: requests.append(request))
+    await site.edit_texts()
+    await page.get_by_label("Title").fill("Half a ti")
+    await page.context.clear_cookies()
+    await site.client.update(site.id, caption="The page reads this change, and gets 401.")
+    await expect(page.get_by_role("heading", name="Your sign-in has ended")).to_be_visible()
+    await page.get_by_label("API key").fill(OPERATOR)
+    await page.keyboard.press("Enter")
+    await expect(page.get_by_label("Title")).to_have_value("Half a ti")
+
+    await page.get_by_label("Title").fill("Half a title no more")
+    await page.keyboard.press("Enter")
+    await expect(page.locator("#state-title")).to_contain_text("Saved")
+    sent = [request.post_data_json for request in requests if request.method == "PATCH"]
+    assert sent == [{"title": "Half a title no more"}]
+
+
 @pytest.mark.parametrize("view", ["review", "photos"])
 async def test_statement_survives_an_ended_sign_in(site: Site, page: Page, view: str) -> None:
     await site.client.report(site.id)

@@ -36,10 +36,13 @@ export function routeAfterSignIn(to) {
   return [to, "#/photos", "#/review", "#/operations"].find(isAllowed) ?? "#/photos";
 }
 
+export const isAskingForKey = () =>
+  location.hash.startsWith("#/sign-in") || Boolean(document.querySelector(".sign-in"));
+
 /** Ask for a key after a 401. Unsaved work stays on the screen, behind a dialog. */
 export function askForKey() {
   // Several requests may be refused before the form appears. A dialog that is being sent asks again when it returns.
-  if (location.hash.startsWith("#/sign-in") || document.querySelector(".sign-in, dialog[data-sending]")) return;
+  if (isAskingForKey() || document.querySelector("dialog[data-sending]")) return;
   if (!hasUnsavedWork(document)) return go(`#/sign-in?to=${encodeURIComponent(location.hash)}`);
   function proceed() {
     dialog.close();

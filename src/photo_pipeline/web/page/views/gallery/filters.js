@@ -1,6 +1,6 @@
 // The filters of the gallery: one field for everything that the API can search. They are part of the URL.
 
-import { useRedraw } from "../../parts/hooks.js";
+import { useMount, useRedraw } from "../../parts/hooks.js";
 import { useOwnerNames } from "../../parts/owner.js";
 import { h, useLayoutEffect, useMemo, useRef, useState } from "../../parts/preact.js";
 import { t } from "../../parts/text.js";
@@ -9,7 +9,7 @@ import { galleryUrl } from "../../service/lists.js";
 import { hasDescriptionSearch } from "../../service/session.js";
 import { partsOf } from "../../service/words.js";
 import { forgetSearches, rememberSearch } from "./last-searches.js";
-import { meaningOf, withFilter } from "./next-search.js";
+import { afterEntries } from "./next-search.js";
 import { pastedPhoto, Search } from "./searching.js";
 import { suggestionGroup, suggestionsFor } from "./suggestions.js";
 import { chipsOf, openDateRange, swatch, withoutDays } from "./terms.js";
@@ -55,6 +55,7 @@ function withoutLast(filters) {
   });
 }
 
+let typedAhead = ""; // since Enter; the field of the next view continues with it
 let closed = false; // whether the field gets the focus without opening its suggestions
 
 /** Keep the focus in the field, although other filters are another route, with a new view. */
@@ -110,6 +111,9 @@ function filterChip(chip, filters) {
   );
 }
 
+const waitingChip = ({ text }) =>
+  text && h("span", { class: "chip", "aria-busy": true }, h("span", {}, text), icon("wait"));
+
 /** The field keeps the focus, and a touch that scrolls the suggestions chooses none. */
 const ignorePress = (event) => event.preventDefault();
 
@@ -117,7 +121,8 @@ function SearchField({ filters }) {
   const redraw = useRedraw();
   const input = useRef(null);
   const search = useMemo(() => new Search(filters, redraw), []);
-  const [text, setText] = useState("");
+  const entries = useMemo(() => [], []); // they wait for the API, which decides what they mean
+  const [text, setText] = useState(typedAhead);
   const [isOpen, setOpen] = useState(false);
   const [pickedKey, setPickedKey] = useState(null); // of the suggestion that the user has highlighted
   useOwnerNames();
@@ -134,17 +139,38 @@ function SearchField({ filters }) {
     if (picked) document.getElementById(idOf(picked)).scrollIntoView({ block: "nearest" });
   }, [picked?.key]);
 
-  async function choose(one) {
+  useMount(() => {
+    typedAhead = "";
+    if (typed) search.update(typed);
+  });
+
+  function type(value) {
+    if (entries.length) typedAhead = value;
+    setText(value);
+    setPickedKey(null);
+    search.update(value.trim());
+  }
+
+  /** Search for the *chosen* suggestion, or else for what the typed text means. The field is free at once. */
+  async function add(chosen = undefined) {
+    entries.push({ text: typed, chosen });
+    type("");
+    setOpen(false);
+    if (entries.length > 1) return; // the first entry's search takes this one too
+    const next = await afterEntries(filters, entries);
+    if (!input.current) return;
+    if (next.photo) go(`#/photos/${next.photo.id}`);
+    else show(next.filters);
+  }
+
+  function choose(one) {
     if (one.photo) go(`#/photos/${one.photo.id}`);
     else if (one.kind === "days") askForDays(filters);
     else if (one.kind === "search") show(one.filters);
     else if (one.kind === "forget") {
       forgetSearches();
       redraw();
-    } else {
-      const next = await withFilter(filters, one);
-      if (input.current) show(next);
-    }
+    } else add(one);
   }
 
   function step(by) {
@@ -155,20 +181,19 @@ function SearchField({ filters }) {
   }
 
   /** Only a suggestion that the user has picked counts. The others depend on which responses have arrived. */
-  async function enter({ ctrlKey, metaKey }) {
+  function enter({ ctrlKey, metaKey }) {
     const onlyWords = ctrlKey || metaKey;
     if (!typed && (onlyWords || !picked)) return;
     keepTyping();
-    const chosen = onlyWords ? { kind: "q", value: typed } : (picked ?? (await meaningOf(filters, typed)));
-    if (input.current) choose(chosen);
+    if (onlyWords) add({ kind: "q", value: typed });
+    else if (picked) choose(picked);
+    else add();
   }
 
   async function onInput() {
     const { value } = input.current;
-    setText(value);
-    setPickedKey(null);
+    type(value);
     setOpen(true);
-    search.update(value.trim());
     const id = await pastedPhoto(value);
     if (id && input.current) go(`#/photos/${id}`);
   }
@@ -177,12 +202,12 @@ function SearchField({ filters }) {
     ArrowDown: () => step(1),
     ArrowUp: () => step(-1),
     Enter: enter,
-    Escape: () => (text ? setText("") : input.current.blur()),
+    Escape: () => (text ? type("") : input.current.blur()),
   };
   function onKeyDown(event) {
     if (event.isComposing) return; // Enter confirms IME input
     // Holding Backspace to empty the field must not remove filters.
-    if (event.key === "Backspace" && !event.repeat && !text && chips.length) {
+    if (event.key === "Backspace" && !event.repeat && !text && !entries.length && chips.length) {
       keepTyping();
       open(withoutLast(filters));
     }
@@ -209,6 +234,7 @@ function SearchField({ filters }) {
     { class: "search" },
     icon("search"),
     chips.map((chip) => filterChip(chip, filters)),
+    entries.map(waitingChip),
     h("input", {
       ref: input,
       id: "search",
@@ -224,7 +250,7 @@ function SearchField({ filters }) {
       "aria-activedescendant": highlighted && idOf(highlighted),
       "aria-autocomplete": "list",
       "aria-label": t("search.field"),
-      placeholder: chips.length ? undefined : hint(),
+      placeholder: chips.length || entries.length ? undefined : hint(),
       onFocus: () => setOpen(!closed),
       onClick: () => setOpen(true),
       onBlur: () => setOpen(false),

@@ -11,7 +11,7 @@ const SEVERAL = ["q", "label", "color", "folder"]; // each further one narrows t
 /** The suggestion that the *typed* text stands for: a common filter, a file, a day, an owner, or else its words. */
 export async function meaningOf(filters, typed) {
   const common = Object.values(commonFilters(filters)).flat();
-  const filter = common.find(({ text }) => fold(text) === fold(typed));
+  const filter = common.find(({ kind, text }) => kind !== "days" && fold(text) === fold(typed));
   if (filter) return filter;
   const found = await Promise.all([findNamedPhoto, findTypedDay, findNamedOwner].map((find) => find(filters, typed)));
   return found.find(Boolean) ?? { kind: "q", value: typed };
@@ -23,13 +23,13 @@ async function findTypedDay(filters, typed) {
   return days[0];
 }
 
-/** The filter for the only owner with the *typed* name, if it finds photos; else null. */
+/** The filter for the only owner with the *typed* name, if that owner has photos among the filtered ones; else null. */
 async function findNamedOwner(filters, typed) {
-  if (filters.some(({ kind }) => kind === "owner")) return null;
   const ids = await ownersNamed(typed);
   if (ids.length !== 1) return null;
   const filter = { kind: "owner", value: ids[0] };
-  return (await countFound([...filters, filter])) === 0 ? null : filter;
+  const exact = filters.filter((earlier) => !replaces(filter, earlier) && !describes(earlier));
+  return (await countFound([...exact, filter])) === 0 ? null : filter;
 }
 
 const describes = ({ kind, value }) => kind === "q" && splitQuery(value).words.length > 0;
@@ -49,4 +49,19 @@ export async function withFilter(filters, one) {
   const earlier = one.filters ? withoutDays(filters) : filters;
   const kept = earlier.filter((filter) => filter !== replaced && !added.some((next) => replaces(next, filter)));
   return [...kept, ...added];
+}
+
+/**
+ * Add the *entries* to the *filters* in their order, also those that arrive meanwhile. An entry that names a photo ends
+ * the search.
+ * @param {{text: string, chosen?: object}[]} entries Typed texts, and the suggestion if the user has chosen one.
+ */
+export async function afterEntries(filters, entries) {
+  let next = filters;
+  for (const { text, chosen } of entries) {
+    const one = chosen ?? (await meaningOf(next, text));
+    if (one.photo) return { photo: one.photo };
+    next = await withFilter(next, one);
+  }
+  return { filters: next };
 }

@@ -12,6 +12,7 @@ import { draftOf, keepDraft, noticeStored, onDraftSaved, saveDraft } from "../..
 import { fieldText, isSameText } from "../../service/fields.js";
 import { galleryUrl } from "../../service/lists.js";
 import { isFixed, mayEdit } from "../../service/session.js";
+import { isAskingForKey } from "../sign-in.js";
 
 const MAX_LENGTH = 1000; // characters: the API's limit
 const MAX_LENGTHS = { keywords: 5000, metadata: 100_000 };
@@ -98,7 +99,7 @@ function TextField({ photo, name, saved }) {
   const ownStatus = pendingSaves > 0 && draft !== undefined ? t("photo.saving") : status;
 
   useLayoutEffect(() => fitHeight(input.current), [value]);
-  useMount(() => save); // leaving the view also leaves the field
+  useMount(() => leave); // leaving the view also leaves the field
   useMount(() => onDraftSaved(id, name, showSaved));
 
   function showSaved(response) {
@@ -118,6 +119,11 @@ function TextField({ photo, name, saved }) {
       if (!input.current) toast(t("photo.textNotSaved", { name: label, reason }));
     }
     setPendingSaves((n) => n - 1);
+  }
+
+  /** The sign-in form interrupts the user, whose half-typed text then stays a draft. */
+  function leave() {
+    if (!isAskingForKey()) save();
   }
 
   function show(text) {
@@ -163,7 +169,7 @@ function TextField({ photo, name, saved }) {
       placeholder: isFixed(name) ? undefined : t(`photo.texts.${name}.help`),
       onInput: () => change(input.current.value),
       onFocus: () => fitHeight(input.current), // a folded field had no height to measure
-      onBlur: save,
+      onBlur: leave,
       onKeyDown,
     }),
     name === "licence" && !isFixed(name) && licenceChips(choose),
