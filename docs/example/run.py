@@ -16,12 +16,12 @@ from samples import add_samples
 from photo_pipeline.client import SyncClient
 
 HERE = Path(__file__).resolve().parent
-COMMAND = (sys.executable, "-m", "photo_pipeline")
+PROGRAM = Path(sys.executable).with_name("photo-pipeline")
 
 
 def new_key(name: str, scopes: str, *options: str) -> dict[str, str]:
     """Return a new ``key``, and its ``line`` for the service."""
-    command = (*COMMAND, "key", name, "--scope", scopes, *options, "--json")
+    command = (PROGRAM, "key", name, "--scope", scopes, *options, "--json")
     return json.loads(subprocess.check_output(command))  # noqa: S603
 
 
@@ -55,7 +55,7 @@ def main(data: Path, port: int, service_port: int) -> None:
     defaults = {"PHOTO_LOG_LEVEL": "warning", "PHOTO_MIN_SIMILAR": "0.5"}
     print("starting RabbitMQ, MongoDB and the service", flush=True)
     with subprocess.Popen(  # noqa: S603
-        (*COMMAND, "--role", "all", "--embedded", "--data", data),
+        (PROGRAM, "--role", "all", "--embedded", "--data", data),
         env=defaults | dict(os.environ) | shared | settings,
         stdout=subprocess.PIPE,
         process_group=0,  # ^C reaches only this process, which then stops the service

@@ -94,7 +94,7 @@ async def sign_up(page: Page, name: str, email: str) -> None:
 async def add_photos(page: Page, site: Site, *names: str) -> Client:
     """Upload samples, wait until the gallery shows them, and return a client with its token."""
     await page.get_by_label("Add photos").set_input_files([SAMPLES / name for name in names])
-    await expect(page.locator("#gallery img")).to_have_count(len(names))
+    await expect(page.locator("#gallery img")).to_have_count(len(names), timeout=DEADLINE_MS)
     await page.locator("#gallery img").evaluate_all("all => Promise.all(all.map(i => i.decode()))")
     return Client(site.service, (await (await page.request.post("/token")).json())["token"])
 
