@@ -17,6 +17,7 @@ from photo_pipeline.domain.rules.index_keys import (
     text_of,
 )
 from photo_pipeline.domain.rules.publication import PUBLISHED_AT
+from photo_pipeline.domain.rules.removal.trash import SAVED_FIELDS
 from photo_pipeline.domain.values.status import PhotoStatus
 from photo_pipeline.domain.values.texts.licence import LICENCE
 from photo_pipeline.errors import StoreUnavailableError
@@ -57,6 +58,7 @@ WITH_UNCHECKED_TEXTS: Final = OldDocuments(
     name="licences",
     query={
         "unchecked_texts": None,
+        f"{SAVED_FIELDS}.unchecked_texts": None,  # a deletion moves the field there
         "$or": [{"status": {"$ne": PhotoStatus.DELETED}}, {"trash": {"$ne": None}}],
     },
 )
