@@ -376,8 +376,8 @@ async def test_ended_sign_in_is_explained_and_keeps_a_typed_text(site: Site, pag
 
 
 async def test_text_that_an_ended_sign_in_interrupts_stays_a_draft(site: Site, page: Page) -> None:
-    requests = []
-    page.on("request", lambda request: requests.append(request))
+    bodies = []
+    page.on("request", lambda request: bodies.append(request.post_data or ""))
     await site.edit_texts()
     await page.get_by_label("Title").fill("Half a ti")
     await page.context.clear_cookies()
@@ -390,8 +390,7 @@ async def test_text_that_an_ended_sign_in_interrupts_stays_a_draft(site: Site, p
     await page.get_by_label("Title").fill("Half a title no more")
     await page.keyboard.press("Enter")
     await expect(page.locator("#state-title")).to_contain_text("Saved")
-    sent = [request.post_data_json for request in requests if request.method == "PATCH"]
-    assert sent == [{"title": "Half a title no more"}]
+    assert [body for body in bodies if "Half" in body] == ['{"title":"Half a title no more"}']
 
 
 @pytest.mark.parametrize("view", ["review", "photos"])

@@ -176,7 +176,11 @@ async def test_review_reason_is_shown(held: PageService, page: Page) -> None:
     for band, reason, text in (
         ("ok", "detection did not check: sensor", "could not check parts of the file"),
         ("ok", "edited after its approval", "It was edited after it was approved."),
-        ("review", "flagged for review by detection (view: hdr)", "one such appearance (hdr) at 0.50"),
+        (
+            "review",
+            "flagged for review by detection (view: hdr)",
+            "one such appearance (hdr) at 0.50",
+        ),
     ):
         rated = {"verdict": "review", "score": 0.5, "band": band, "reason": reason, "by": None}
         held.extra_fields = {"moderation": rated}
