@@ -255,10 +255,9 @@ def _headlines(results: Results) -> str:
         ("Serve a popular picture", "thumbor", serving),
     )
     speed = results["models"]["ways"]["ours, separate, tags"]["photos_per_s"]
-    machine = results["models"]["conditions"]
     whole_job = _paragraph(
-        f"With all models, {machine['cores']} cores ({machine['processor']}) process",
-        f"{speed:.1f} photos of {SETS['M']} a second.",
+        f"With all models, {_processor(results['models'])} process {speed:.1f} photos",
+        f"of {SETS['M']} a second.",
     )
     return f"{_table(('Work', 'Compared with', 'Our CPU time'), rows)}\n\n{whole_job}"
 
