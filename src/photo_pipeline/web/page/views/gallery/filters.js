@@ -111,8 +111,7 @@ function filterChip(chip, filters) {
   );
 }
 
-const waitingChip = ({ text }) =>
-  text && h("span", { class: "chip", "aria-busy": true }, h("span", {}, text), icon("wait"));
+const waitingEntry = ({ text }) => text && h("span", { class: "entered", "aria-busy": true }, icon("wait"), text);
 
 /** The field keeps the focus, and a touch that scrolls the suggestions chooses none. */
 const ignorePress = (event) => event.preventDefault();
@@ -234,7 +233,7 @@ function SearchField({ filters }) {
     { class: "search" },
     icon("search"),
     chips.map((chip) => filterChip(chip, filters)),
-    entries.map(waitingChip),
+    entries.map(waitingEntry),
     h("input", {
       ref: input,
       id: "search",
