@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from photo_pipeline.domain.photo import first_id, utc_now
+from photo_pipeline.domain.photo import utc_now
 from photo_pipeline.domain.rules.index_keys import folder_key
 from photo_pipeline.domain.values.moderation import Gate, Moderation, Verdict
 from photo_pipeline.domain.values.search.published_order import PublishedKey
@@ -98,16 +98,18 @@ async def _all_pages(database: Database, selection: Selection) -> AsyncIterator[
         {"statuses": (PhotoStatus.DELETED,)},
         {"keys": ((folder_key("1"),),), "owners": ("ben",)},
         {"words": ("jpg",), "excluded": (("harbour",),), "faces": 1},
-        {"end": first_id(utc_now() - timedelta(minutes=10)), "public": True},
+        {"end": "halfway", "public": True},
     ],
     ids="-".join,
 )
 async def test_pages_have_the_published_photos_of_a_search_in_order(
     library: Database, monkeypatch: pytest.MonkeyPatch, terms: dict[str, Any], is_large: bool
 ) -> None:
-    selection = replace(FEED, **terms)
-    matching = await MongoPhotos(library).page(replace(selection, by_published=False), 1000)
     positions = await _positions(library)
+    selection = replace(FEED, **terms)
+    if selection.end:  # the ids depend on when the library was filled
+        selection = replace(selection, end=sorted(positions)[OLDER // 2])
+    matching = await MongoPhotos(library).page(replace(selection, by_published=False), 1000)
     published = [photo.id for photo in matching if photo.id in positions]
     if is_large:
         monkeypatch.setattr(estimates, "EXACT_UP_TO", 100)

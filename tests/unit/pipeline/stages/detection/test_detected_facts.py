@@ -155,7 +155,7 @@ def test_every_detector_reports_version_model_and_thresholds() -> None:
     }
     for name, report in reports.items():
         assert report["status"] == "run"
-        assert report["version"] == {"labels": 4, "faces": 5, "unsafe": 3, "tags": 3}[name]
+        assert report["version"] == {"labels": 4, "faces": 5, "unsafe": 3, "tags": 4}[name]
         assert len(report["model_sha256"]) == 64, name
     assert {name: report["thresholds"] for name, report in reports.items()} == {
         "labels": {"label": 0.15, "group": 0.4},
@@ -188,8 +188,8 @@ def test_facts_are_incomplete_if_a_detector_could_run_now(
     assert STAGE.complete({"detectors": {**ALL_RAN, "faces": report}}) is complete
 
 
-@pytest.mark.parametrize(("version", "complete"), [(2, False), (3, True)])
-def test_reprocessing_adds_details_to_earlier_tags(version: int, complete: bool) -> None:
+@pytest.mark.parametrize(("version", "complete"), [(2, False), (3, False), (4, True)])
+def test_reprocessing_completes_earlier_tags(version: int, complete: bool) -> None:
     reports = {**ALL_RAN, "tags": {"status": "run", "version": version}}
     assert STAGE.complete({"detectors": reports}) is complete
 
@@ -272,7 +272,7 @@ def shape(value: Any) -> Any:
 @pytest.mark.usefixtures("understanding")
 def test_the_example_in_the_api_contract_has_the_shape_of_real_facts() -> None:
     real = detect({"1280": rendition("photographer-gray.jpg")}, DetectParameters()).recorded
-    del real["fingerprints"]  # status documents omit them
+    del real["fingerprints"], real["subject"]  # status documents omit them
     none: dict[str, Any] = {"groups": [], "faces": []}  # the example shows dogs
     assert shape({**DETECTION, **none}) == shape({**real, **none})
     (group,) = facts("cat-small.jpg")["groups"]
