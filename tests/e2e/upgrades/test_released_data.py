@@ -7,6 +7,7 @@ responses about them, and the messages that were still queued.
 import json
 import os
 import re
+import tomllib
 from asyncio import gather
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -203,8 +204,8 @@ async def test_one_job_adds_tags_and_changes_no_size_or_verdict(
 ) -> None:
     environment = {**stored.settings, **stored.review_stage(), "PHOTO_UNDERSTANDING": "tags"}
     presets_text = Path(environment["PHOTO_PRESETS_FILE"]).read_text()
-    # This preset has only a thumbnail, which would lose its watermark.
-    presets_text = presets_text.replace("[held]\n", "[held]\nwatermark = true\n")
+    if "watermark" not in tomllib.loads(presets_text)["held"]:  # its thumbnail would lose it
+        presets_text = presets_text.replace("[held]\n", "[held]\nwatermark = true\n")
     if stored.has_legacy_defaults:  # the default gate would add verdicts
         presets_text += '\n[default]\ngate = "off"\n'
     presets_file = tmp_path / "presets.toml"
