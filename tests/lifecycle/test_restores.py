@@ -16,6 +16,14 @@ def test_owner_who_returns_after_an_erasure_keeps_a_transferred_photo(life):
     life.finish()
 
 
+def test_edit_that_hides_a_private_photo_again_is_recovered_at_once(life):
+    life.upload(owner=0, with_token=False, preset="gated", private=True)
+    life.back_up(delete=True)
+    life.edit(number=2, caller="owner", edit="left half", hides=True)
+    life.restore()
+    life.finish()
+
+
 def test_takedowns_survive_a_restore(life):
     life.upload(owner=0, with_token=True, preset="screened")
     life.back_up(delete=True)

@@ -439,10 +439,10 @@ class RecordRecovery:
 
         if details.published_at:
             await self.sources.note_publication(record.subject, details.published_at)
-        result = await update_even_in_trash(stores.photos, record.subject, decide)
-        if not result.applied:
-            await stores.purges.add(record.subject, record.at)
-            await self.sources.note_takedown(record.subject, record.at)
+        await update_even_in_trash(stores.photos, record.subject, decide)
+        # The photo may have needed no change, or only new claims, which are no takedown.
+        await stores.purges.add(record.subject, record.at)
+        await self.sources.note_takedown(record.subject, record.at)
 
     async def _hiding_claims(self, record: RecoveryRecord, photo: Photo) -> list[Change]:
         claims = record.details.claims
