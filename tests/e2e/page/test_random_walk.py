@@ -203,6 +203,7 @@ class Walk:
             await self.page.locator("#search").fill(sentence)
             await self.page.keyboard.press("Enter")
             await expect(self.page.locator("#search")).to_be_empty()
+            await expect(self.page.locator(".search [aria-busy]")).to_have_count(0)
             search = self.page.url.partition("?")[2]
             if search != self.searches[-1]:
                 self.searches.append(search)
