@@ -279,7 +279,7 @@ async def test_selection_that_is_too_long_to_name_is_not_hidden_in_part(page: Pa
         await page.locator(".tile").first.focus()
         await page.keyboard.press("x")
         await page.keyboard.press("v")
-        refusal = "Nothing was done. Above 10,000 photos"
+        refusal = "such a selection can have at most 10,000 photos"
         await expect(page.locator("#toast")).to_contain_text(refusal, timeout=300_000)
         await expect(page.get_by_role("dialog")).to_have_count(0)
 
