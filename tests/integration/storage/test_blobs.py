@@ -235,12 +235,16 @@ async def test_a_stream_continues_after_pauses(blobs: Blobs, stop: int | None) -
 @pytest.mark.usefixtures("short_pauses")
 @pytest.mark.parametrize("blobs", ["file", "s3"], indirect=True)
 async def test_a_paused_stream_keeps_less_than_half_a_megabyte(blobs: Blobs) -> None:
+    async def keeps_little() -> bool:
+        await blobs.size(KEY)  # what obstore's threads release is freed only at its next call
+        return tracemalloc.get_traced_memory()[0] < 500_000
+
     await blobs.write(KEY, bytes(5_000_000))
     async with aclosing(blobs.stream(KEY)) as chunks:
         tracemalloc.start()
         try:
             await anext(chunks)
-            await until(lambda: tracemalloc.get_traced_memory()[0] < 500_000)
+            await until(keeps_little)
         finally:
             tracemalloc.stop()
 
