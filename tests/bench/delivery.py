@@ -85,7 +85,6 @@ class Library:
                 RawBSONDocument(stored[old].replace(old.encode(), new.encode()))
                 for old, new in copies[first : first + BATCH_SIZE]
             )
-        await self.database.client.admin.command("fsync")  # no checkpoint during a turn
         files = {each: self._file(each) for each in ids}
         pictures = {each: path.read_bytes() for each, path in files.items()}
         chosen = random.Random(1).sample(copies, min(viewed, count))  # noqa: S311
@@ -128,7 +127,6 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
         space = in_space(servers, folder, "delivery")
         space |= {"PHOTO_PRESETS_FILE": "", "PHOTO_LOG_LEVEL": "info"}
         space["PHOTO_UNSAFE_MODEL"] = write_nsfw_model(folder)
-        await create_indexes(space)
         apis = {
             name: await enter(running("api", space | {"PYTHONPATH": str(source)}, http))
             for name, source in sources.items()
@@ -142,6 +140,9 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
             )
         viewed = WARM_UP + arguments.requests * arguments.rounds
         paths = await library.multiply(arguments.library, viewed)
+        # Only now, because a bulk insert crawls once the indexes outgrow MongoDB's small cache.
+        await create_indexes(space)
+        await library.database.client.admin.command("fsync")  # no checkpoint during a turn
         loads = {}
         for name, api in apis.items():
             any_photo = [View(f"{api.url}{path}", body) for path, body in paths]
