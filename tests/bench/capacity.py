@@ -46,9 +46,9 @@ TARGET_WAIT_S: Final = 10.0
 """The autoscaler adds a replica for as many waiting photos as one processes in this time."""
 WITH_VNNI: Final = "with VNNI"
 WITHOUT_VNNI: Final = "without VNNI"
-DETECT_FACTORS: Final = {WITH_VNNI: 1, WITHOUT_VNNI: 2}
-"""The relative CPU time of ``detect`` on each kind of processor. It was measured with
-Open-NSFW, by hiding VNNI and AVX-512 on an AMD EPYC."""
+DETECT_FACTORS: Final = {WITH_VNNI: 1, WITHOUT_VNNI: 3}
+"""The relative CPU time of ``detect`` on each kind of processor. It compares stages.py on two AMD
+EPYCs that take about the same time for ``resize``."""
 API_LIMITS: Final = {"Compose with separate stages": (512, 1), "Kubernetes manifests": (1024, 2)}
 """The memory limit of ``api`` in MiB, and the processes that share it."""
 STREAMS_SHARE: Final = 0.8  # of that limit; uploads, pictures and sockets need the rest

@@ -61,7 +61,7 @@ def test_plan_is_the_same_whether_the_benchmark_had_vnni() -> None:
         part = {"cpu_ms": stages | detect, "conditions": {"vnni": vnni}}
         return capacity.times_ms(RESULTS | {"stages": part})
 
-    assert times_ms(vnni=False, factor=2) == pytest.approx(times_ms(vnni=True, factor=1))
+    assert times_ms(vnni=False, factor=3) == pytest.approx(times_ms(vnni=True, factor=1))
 
 
 @pytest.mark.parametrize("stage", PIPELINE)
