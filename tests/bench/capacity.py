@@ -47,8 +47,8 @@ TARGET_WAIT_S: Final = 10.0
 WITH_VNNI: Final = "with VNNI"
 WITHOUT_VNNI: Final = "without VNNI"
 DETECT_FACTORS: Final = {WITH_VNNI: 1, WITHOUT_VNNI: 3}
-"""The relative CPU time of ``detect`` on each kind of processor. It compares stages.py on two AMD
-EPYCs that take about the same time for ``resize``."""
+"""The relative CPU time of ``detect`` on each kind of processor. It comes from stages.py on two
+AMD EPYCs, with the time of ``resize`` as the unit on each."""
 API_LIMITS: Final = {"Compose with separate stages": (512, 1), "Kubernetes manifests": (1024, 2)}
 """The memory limit of ``api`` in MiB, and the processes that share it."""
 STREAMS_SHARE: Final = 0.8  # of that limit; uploads, pictures and sockets need the rest

@@ -21,7 +21,7 @@ import psutil
 
 BENCH: Final = Path(__file__).parent
 FOLDER: Final = BENCH.parents[1] / "data" / "bench"
-PART_TIMEOUT_S: Final = 1800  # three times the longest part on two cores
+PART_TIMEOUT_S: Final = 1800  # over twice the longest part on two cores
 STOP_TIMEOUT_S: Final = 60
 VNNI_FLAGS: Final = frozenset({"avx512_vnni", "avx_vnni", "asimddp"})
 """The flags of the int8 dot products that the models use; the last is ARM's."""

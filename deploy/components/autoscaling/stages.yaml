@@ -35,7 +35,7 @@ spec:
         protocol: amqp
         queueName: resize
         mode: QueueLength
-        value: "39"
+        value: "30"
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -89,4 +89,4 @@ spec:
         protocol: amqp
         queueName: detect
         mode: QueueLength
-        value: "10"
+        value: "5"
