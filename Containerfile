@@ -97,7 +97,7 @@ FROM ${BASE}
 # No label for licences: it would have to cover Debian and every dependency (docs/operations/containers.md#the-image).
 LABEL org.opencontainers.image.title="Photo Pipeline" \
       org.opencontainers.image.description="A distributed photo pipeline: resize, watermark, content detection" \
-      org.opencontainers.image.version="1.1.0" \
+      org.opencontainers.image.version="1.0.0" \
       org.opencontainers.image.vendor="The Photo Pipeline developers"
 
 # Pillow needs FriBiDi for watermarks in joined or right-to-left scripts. Noto adds Urdu, Thai and the

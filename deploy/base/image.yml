@@ -2,4 +2,4 @@
 # Keep the line's form: kustomization.yaml cuts the name out of it.
 services:
   image:
-    image: ${PIPELINE_IMAGE:-photo-pipeline:1.1.0}
+    image: ${PIPELINE_IMAGE:-photo-pipeline:1.0.0}

@@ -1,3 +1,3 @@
 """Photo processing pipeline: one codebase, one process per role."""
 
-__version__ = "1.1.0"
+__version__ = "1.0.0"
