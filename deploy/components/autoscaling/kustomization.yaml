@@ -11,7 +11,7 @@ configMapGenerator:
     behavior: merge
     literals:
       # KEDA sees only the queues, not the uploads that wait for their turn. With 500 photos in the queues, one owner
-      # can call up about 50 replicas of detect.
+      # can call up all replicas of detect.
       - PHOTO_OWNER_MAX_QUEUED=500
 
 patches:
