@@ -72,8 +72,7 @@ def test_one_busy_owner_scales_the_slow_stages(tmp_path: Path) -> None:
     for thing in of_kind(PRODUCTION, "ScaledObject"):
         (trigger,) = thing["spec"]["triggers"]
         replicas[thing["metadata"]["name"]] = ceil(int(limit) / int(trigger["metadata"]["value"]))
-    most = named(PRODUCTION, "ScaledObject", "detect")["spec"]["maxReplicaCount"]
-    assert replicas["detect"] >= most  # as the component says
+    assert replicas["detect"] == 100  # above the limit of 80, so all, as the component says
     assert replicas["resize"] == 17
 
 
