@@ -140,7 +140,7 @@ async def measure(arguments: argparse.Namespace, folder: Path) -> Document:
             )
         viewed = WARM_UP + arguments.requests * arguments.rounds
         paths = await library.multiply(arguments.library, viewed)
-        # Only now, because a bulk insert crawls once the indexes outgrow MongoDB's small cache.
+        # Index last, because inserts are very slow once the indexes outgrow MongoDB's cache.
         await create_indexes(space)
         await library.database.client.admin.command("fsync")  # no checkpoint during a turn
         loads = {}
