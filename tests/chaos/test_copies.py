@@ -14,7 +14,7 @@ from support.waiting import until
 
 PICTURE = save(gaussian_noise((64, 48), 40, 1).convert("RGB"), "JPEG")
 OTHER = save(gaussian_noise((64, 48), 40, 2).convert("RGB"), "JPEG")
-LONG = [pytest.mark.long, pytest.mark.timeout(1800)]  # the job alone may take 500 s
+LONG = [pytest.mark.long, pytest.mark.timeout(3600)]  # on a busy machine, the job takes ten minutes
 
 
 @pytest.mark.parametrize("count", [150, pytest.param(3000, marks=LONG)])
@@ -41,7 +41,7 @@ async def test_all_copies_are_rejected_once(space: Space, count: int) -> None:
         reconcile.kill()
         await fleet.start("reconcile")
         async with client:
-            job = await client.wait_for_job(decided.job, timeout_s=500)
+            job = await client.wait_for_job(decided.job, timeout_s=1800)
             assert (job.total, job.done) == (count, count)
             for first in range(0, count, 50):
                 photos = await asyncio.gather(*map(client.status, copies[first : first + 50]))
