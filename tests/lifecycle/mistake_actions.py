@@ -101,7 +101,8 @@ class MistakeActions:
         form = aiohttp.FormData(texts)
         form.add_field("file", fields["file"].data, filename=f"{fields['word']}.png")
         response = self.service.request(self.uploader(name, fixed), "POST", "/upload/", data=form)
-        is_harmless = private or self.library.presets[fixed].signed or named == fixed
+        is_private = private or name in self.confined
+        is_harmless = is_private or self.library.presets[fixed].signed or named == fixed
         if not is_harmless:
             assert (response.status, response.json()["code"]) == (403, "preset_not_allowed")
         else:

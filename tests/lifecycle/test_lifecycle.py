@@ -471,3 +471,10 @@ def test_mistakes_of_the_back_end_publish_nothing(life):
     assert [photo.preset for photo in life.library.photos] == ["public", "public", "signed"]
     life.reprocess_owner(owner=None, preset="signed")  # after a confirmation
     assert not any(photo.public for photo in life.library.photos)
+
+
+def test_token_for_private_uploads_may_name_another_preset(life):
+    life.renew_token(owner=0, confines=True)
+    life.name_other_preset(owner=0, fixed="gated", named="public")
+    photo = life.library.photos[-1]
+    assert (photo.preset, photo.private) == ("gated", True)
