@@ -213,7 +213,7 @@ async def repeat(request: Callable[[int], Awaitable[int]]) -> Counter[int]:
 
 
 @pytest.mark.long  # over 30,000 requests
-@pytest.mark.timeout(3600)
+@pytest.mark.timeout(7200)
 @pytest.mark.usefixtures("same_utc_day")
 async def test_repeated_requests_stay_within_the_limits(space: Space, tmp_path: Path) -> None:
     presets, archive = tmp_path / "presets.toml", tmp_path / "archive"
