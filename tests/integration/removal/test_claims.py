@@ -148,6 +148,20 @@ async def test_claims_for_hiding_survive_a_restore(library: Library, backup_step
     assert (await add_job(library, "hide", photo_id)).id > jobs[2].id
 
 
+async def test_new_job_does_not_get_the_id_that_a_recreated_photo_names(library: Library) -> None:
+    older = await library.add()
+    await add_job(library, "hide", older)  # so that the backup has a counter of jobs
+    backup = await library.snapshot()
+    photo_id = await library.add()
+    lost = await run_job(library, "hide", photo_id)
+    await library.restore(backup)
+
+    await recover(library.settings, preset="default")
+
+    assert [job.id for job in hiding_claims(await library.get(photo_id)).jobs] == [lost.id]
+    assert (await add_job(library, "hide", older)).id > lost.id
+
+
 async def test_lost_job_with_a_reused_id_still_hides_from_guests(library: Library) -> None:
     photo_id, other = await library.add(), await library.add()
     await add_job(library, "hide", other)  # so that the backup has a counter of jobs

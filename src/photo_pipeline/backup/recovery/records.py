@@ -6,7 +6,7 @@ sends the purges, and ``archive`` removes its copies. Every step is idempotent.
 
 import sys
 from collections import defaultdict
-from collections.abc import AsyncIterator, Callable, Iterable, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import asynccontextmanager
 from copy import replace
 from dataclasses import dataclass, field
@@ -197,10 +197,10 @@ class RecordRecovery:
             await self.stores.jobs.reserve_ids(job_id)
         for shard in SHARDS:
             records = await list_recovery_records(shard, self.blobs)
-            missing = await self.missing.among(records)
-            await self._reserve_job_ids(missing, records.values())
-            repeated += await self.repeat(missing)
+            repeated += await self.repeat(await self.missing.among(records))
             for history in records.values():
+                for undone in recovery_records.undone_deletions(history):
+                    await self._reserve_job_ids([await with_details(undone, self.blobs)])
                 # Schedule a cache purge even if no verdict was missing: the backup may have an
                 # equal but older verdict, and so lack the purge for the latest one.
                 verdict = recovery_records.latest(
@@ -210,19 +210,14 @@ class RecordRecovery:
                     await self.stores.purges.add(verdict.subject, verdict.at)
         return repeated
 
-    async def _reserve_job_ids(
-        self, missing: Sequence[RecoveryRecord], histories: Iterable[Sequence[RecoveryRecord]]
-    ) -> None:
+    async def _reserve_job_ids(self, records: Sequence[RecoveryRecord]) -> None:
         """Keep new jobs from getting the id of a lost job that has hidden or deleted photos."""
-        records = list(missing)
-        for history in histories:
-            undone = recovery_records.undone_deletions(history)
-            records += [await with_details(each, self.blobs) for each in undone]
         if job_ids := [job.id for record in records for job in record.details.jobs]:
             await self.stores.jobs.reserve_ids(max(job_ids))
 
     async def repeat(self, records: Sequence[RecoveryRecord]) -> int:
         """Repeat the changes of photos in *records*, in order; return how many."""
+        await self._reserve_job_ids(records)
         if erased_ids := [
             each.subject for each in records if each.kind is RecoveryRecordKind.ERASED
         ]:
